@@ -54,8 +54,8 @@ class ApiClient:
             form = urlencode(
                 {"grant_type": "client_credentials", "client_id": client_id, "client_secret": secret}
             )
-            kind = {"Content-Type": "application/x-www-form-urlencoded"}
-            secret = self._send("POST", TOKEN_PATH, form, kind).json()["access_token"]
+            headers = {"Content-Type": "application/x-www-form-urlencoded"}
+            secret = self._send("POST", TOKEN_PATH, form, headers).json()["access_token"]
         self._headers["Authorization"] = f"Bearer {secret}"
 
     def request(
@@ -80,9 +80,9 @@ class ApiClient:
         try:
             for pause in RETRY_DELAYS:
                 with suppress(OSError, HTTPException):
-                    return self._once(method, path, body, headers)
+                    return self._send_once(method, path, body, headers)
                 time.sleep(pause)
-            return self._once(method, path, body, headers)
+            return self._send_once(method, path, body, headers)
         except (OSError, HTTPException, ValueError) as error:
             # Report only the type: the text of an invalid-header error would contain the token.
             message = msg(
@@ -92,7 +92,7 @@ class ApiClient:
             )
             raise PortalError(message) from error
 
-    def _once(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> ApiResponse:
+    def _send_once(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> ApiResponse:
         connect = HTTPSConnection if self._url.scheme == "https" else HTTPConnection
         with closing(connect(self._url.netloc, timeout=REQUEST_TIMEOUT)) as connection:
             connection.request(method, path, body, {**self._headers, **headers})

@@ -85,7 +85,7 @@ def request_table_export(session: Session, act: Actor, *, table: str, kind: str)
 def make_table_export_handler(house: Installation) -> TaskHandler:
     """Return the handler of the task that `request_table_export` enqueues."""
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
+    def export(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         table, kind = payload["table"], payload["kind"]
         progress.step(0)
         items = list(_iter_table_items(act, table, house))
@@ -98,22 +98,20 @@ def make_table_export_handler(house: Installation) -> TaskHandler:
             TaskFile(house.passing.put(data), f"{table}.{kind}", tabular.EXPORT_MEDIA_TYPES[kind], len(data)),
         )
 
-    return make
+    return export
 
 
 def _iter_table_items(act: Actor, table: str, house: Installation) -> Iterator[dict[str, Any]]:
-    operation, within = OPERATIONS[f"list_{table}"], EXPORT_TABLES[table].within
+    operation, parent_table = OPERATIONS[f"list_{table}"], EXPORT_TABLES[table].within
     arguments = {"house": house} if "house" in operation.parameter_types else {}
-    for parts in (
-        [
-            dict.fromkeys(operation.parts, parent["id"])
-            for parent in _iter_table_items(act, within, house)
-            if table not in {"submissions", "claims"} or parent["collects_works"]
-        ]
-        if within
-        else [{}]
-    ):
-        yield from _iter_all_pages(act, operation, arguments | parts)
+    if parent_table is None:
+        yield from _iter_all_pages(act, operation, arguments)
+        return
+    for parent in _iter_table_items(act, parent_table, house):
+        if table not in {"submissions", "claims"} or parent["collects_works"]:
+            yield from _iter_all_pages(
+                act, operation, arguments | dict.fromkeys(operation.parts, parent["id"])
+            )
 
 
 def _iter_all_pages(

@@ -30,7 +30,7 @@ class TokenForm(StepUpForm):
     scopes = CheckboxesField(
         _l("Scopes"),
         choices=lambda: [
-            (scope.value, words.render(current_language())) for scope, words in SCOPE_LABELS.items()
+            (scope.value, label.render(current_language())) for scope, label in SCOPE_LABELS.items()
         ],
     )
     days = IntegerField(_l("Validity period (days)"), [InputRequired(), NumberRange(1, 366)], default=90)

@@ -117,7 +117,7 @@ def build_openapi_document() -> Json:
 def _build_security_schemes() -> Json:
     flow = {
         "tokenUrl": TOKEN_PATH,
-        "scopes": {scope.value: str(words) for scope, words in SCOPE_LABELS.items()},
+        "scopes": {scope.value: str(label) for scope, label in SCOPE_LABELS.items()},
     }
     return {
         "token": {"type": "http", "scheme": "bearer"},

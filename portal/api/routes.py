@@ -17,8 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.api import openapi
-from portal.api.auth.bearer import authenticate_token
-from portal.api.auth.tokens import ApiCaller
+from portal.api.auth.tokens import ApiCaller, authenticate_token
 from portal.api.models import TokenKind
 from portal.api.rest import idempotency, parsing
 from portal.api.rest.operations import API_PREFIX, IDEMPOTENCY_KEY_PATTERN, TOKEN_PATH, Operation
@@ -151,21 +150,21 @@ def _run_write(
 ) -> Response:
     """Run the action, log which token was used and store the response, in one transaction."""
 
-    def do(session: Session, act: Actor) -> str:
+    def execute(session: Session, act: Actor) -> str:
         result = use_case(session, act)
         log.append(session, act, "api:token:used", caller.token_id, {"operation": operation.name})
         return "" if result is None else serialize_response(result)
 
     @wraps(operation.function)  # Metrics label use cases by function name.
-    def once(session: Session, act: Actor) -> tuple[str, bool]:
+    def execute_once(session: Session, act: Actor) -> tuple[str, bool]:
         return (
-            idempotency.run_idempotently(session, act, key, partial(do, session, act))
+            idempotency.run_idempotently(session, act, key, partial(execute, session, act))
             if key
-            else (do(session, act), False)
+            else (execute(session, act), False)
         )
 
     try:
-        text, is_repeated = db.run(once, caller.act)
+        text, is_repeated = db.run(execute_once, caller.act)
     except StaleDataError as error:
         if operation.edits:  # The resource changed between the If-Match check and the service's lock.
             raise PreconditionFailedError from error
@@ -188,14 +187,14 @@ def _build_json_response(operation: Operation, text: str) -> Response:
 
 
 @bp.after_request
-def _challenge(response: Response) -> Response:
+def _add_bearer_challenge(response: Response) -> Response:
     if response.status_code == 401:
         response.headers.setdefault("WWW-Authenticate", 'Bearer realm="Rensho"')  # RFC 6750 §3
     return response
 
 
 @bp.record_once
-def _no_form_token(state: BlueprintSetupState) -> None:
+def _exempt_from_csrf(state: BlueprintSetupState) -> None:
     # These routes ignore cookies, so cross-site request forgery does not apply.
     state.app.extensions["csrf"].exempt(bp)
 

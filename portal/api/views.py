@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from datetime import timedelta
 from typing import TypeVar
 
@@ -12,7 +12,6 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.api import exports as api_exports
 from portal.api.auth import tokens
-from portal.api.auth.bearer import authenticate_token
 from portal.api.forms import (
     DisableWebhookForm,
     ExportForm,
@@ -27,13 +26,12 @@ from portal.api.rest.scopes import Scope
 from portal.api.v1 import GROUPS
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
-from portal.core.errors import Conflict, FieldError, NotFound, StepUpRequiredError, ValidationError
+from portal.core.errors import Conflict, NotFound, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import ical
 from portal.web.access import public, route
 from portal.web.context import current_actor, override_language
-from portal.web.form_errors import attach_field_errors
 from portal.web.forms import Form
 from portal.web.installation import current_settings
 from portal.web.parameters import get_int_parameter
@@ -44,21 +42,17 @@ bp = Blueprint("api", __name__)
 T = TypeVar("T")
 
 
-def _submit_secret_form(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[FieldError], int]:
-    """Process a form that creates a secret. Return the result, the errors and the HTTP status.
+def _submit_secret_form(form: Form, create: Callable[[], T]) -> T | None:
+    """Return the result of *create*, or None unless the form was submitted and accepted.
 
     The caller renders the result instead of redirecting, because the secret is shown only once.
     """
-    if not form.validate_on_submit():
-        return None, (), form.status_code
-    try:
-        created = make()
-    except ValidationError as error:
-        return None, attach_field_errors(form, error), 422
-    except (StepUpRequiredError, Conflict) as error:
-        return None, (FieldError("", error.sentence),), 422
-    set_result_page(request.path)
-    return created, (), 200
+    if form.validate_on_submit():
+        with form.catch_errors(ValidationError, StepUpRequiredError, Conflict):
+            created = create()
+            set_result_page(request.path)
+            return created
+    return None
 
 
 @public(bp, "/api/docs")
@@ -75,7 +69,7 @@ def tokens_() -> ResponseReturnValue:
     """List the tokens, and create a new one."""
     form = TokenForm().bind_to("new")
 
-    def make() -> tokens.CreatedToken:
+    def create() -> tokens.CreatedToken:
         return db.run(
             tokens.create_token,
             form.verify_step_up(),
@@ -85,16 +79,16 @@ def tokens_() -> ResponseReturnValue:
             client=form.client.data,
         )
 
-    created, problems, status = _submit_secret_form(form, make)
+    created = _submit_secret_form(form, create)
     return render_template(
         "api/tokens.html",
         form=TokenForm(formdata=None).bind_to("new") if created else form,
         made=created,
-        problems=problems,
+        problems=form.problems,
         tokens=db.read(tokens.list_tokens, current_actor()),
         revoke=RevokeTokenForm(formdata=None).bind_to,
         token_url=current_settings().base_url + TOKEN_PATH,
-    ), status
+    ), form.status_code
 
 
 @route(bp, "/api/tokens/<token_id>/revoke", Permission.token_manage, methods=("POST",))
@@ -112,7 +106,7 @@ def webhooks_() -> ResponseReturnValue:
     """List the webhook endpoints, and register a new one."""
     form = WebhookForm().bind_to("new")
 
-    def make() -> str:
+    def create() -> str:
         kinds = tuple((form.kinds.data or "").split())
         return db.run(
             webhooks.register_endpoint,
@@ -122,15 +116,15 @@ def webhooks_() -> ResponseReturnValue:
             secret_key=current_settings().secrets,
         )
 
-    secret, problems, status = _submit_secret_form(form, make)
+    secret = _submit_secret_form(form, create)
     return render_template(
         "api/webhooks.html",
         form=WebhookForm(formdata=None).bind_to("new") if secret else form,
         made=secret,
-        problems=problems,
+        problems=form.problems,
         endpoints=db.read(webhooks.list_endpoints, current_actor()),
         disable=DisableWebhookForm(formdata=None).bind_to,
-    ), status
+    ), form.status_code
 
 
 @route(bp, "/api/webhooks/<endpoint_id>", Permission.webhook_manage, methods=("GET", "POST"))
@@ -138,7 +132,7 @@ def webhook(endpoint_id: str) -> ResponseReturnValue:
     """Show an endpoint's delivery attempts, and rotate its secret."""
     form, act = RotateWebhookSecretForm().bind_to(webhooks.ROTATE_BINDING, endpoint_id), current_actor()
 
-    def make() -> str:
+    def create() -> str:
         return db.run(
             webhooks.rotate_endpoint_secret,
             form.verify_step_up(),
@@ -147,18 +141,18 @@ def webhook(endpoint_id: str) -> ResponseReturnValue:
             secret_key=current_settings().secrets,
         )
 
-    secret, problems, status = _submit_secret_form(form, make)
+    secret = _submit_secret_form(form, create)
     return render_template(
         "api/webhook.html",
         form=form,
         made=secret,
-        problems=problems,
+        problems=form.problems,
         endpoint=db.read(webhooks.get_endpoint, act, endpoint_id=endpoint_id),
         calls=db.read(
             delivery.list_webhook_attempts, act, endpoint_id=endpoint_id, page=get_int_parameter("page", 1)
         ),
         lost=len(db.read(delivery.list_failed_positions, act, endpoint_id=endpoint_id)),
-    ), status
+    ), form.status_code
 
 
 @route(bp, "/api/webhooks/<endpoint_id>/replay", Permission.webhook_replay, methods=("POST",))
@@ -224,7 +218,7 @@ def end_feed() -> ResponseReturnValue:
 def feed(token: str) -> ResponseReturnValue:
     """Serve a seat's deadlines as iCalendar. The token is in the URL because calendar apps cannot sign in."""
     try:
-        act = authenticate_token(current_actor(), token, TokenKind.calendar).act
+        act = tokens.authenticate_token(current_actor(), token, TokenKind.calendar).act
     except tokens.InvalidTokenError:
         raise NotFound from None
     with override_language(act.language):

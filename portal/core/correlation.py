@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
-_correlation_id: ContextVar[str | None] = ContextVar("rensho_cause", default=None)
+_correlation_id: ContextVar[str | None] = ContextVar("rensho_correlation_id", default=None)
 
 
 def get_correlation_id() -> str | None:

@@ -21,64 +21,19 @@ from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from typing import Final
 
-# --- Kana ---
+from portal.core.kana import LONG_VOWEL_MARK, VOWEL_BY_KANA, fold_kana, is_kana, romanize, to_katakana
 
-VOICED: Final = "\u3099"
-SEMI_VOICED: Final = "\u309a"
-LONG_VOWEL_MARK: Final = "ー"
-_SMALL: Final = dict(zip("ァィゥェォッャュョヮヵヶ", "アイウエオツヤユヨワカケ", strict=True))
-_ROWS: Final = {
-    "ア": "アカサタナハマヤラワ",
-    "イ": "イキシチニヒミリヰ",
-    "ウ": "ウクスツヌフムユル",
-    "エ": "エケセテネヘメレヱ",
-    "オ": "オコソトノホモヨロヲ",
-}
-_VOWEL: Final = {kana: vowel for vowel, row in _ROWS.items() for kana in row}
+_SEPARATOR: Final = "\0"
+"""Separates a column's values while they are normalized as one string. Stored text never contains NUL."""
 
 
-def to_katakana(text: str) -> str:
-    """Apply NFKC and convert hiragana to katakana."""
-    normal = unicodedata.normalize("NFKC", text)
-    return "".join(chr(ord(c) + 0x60) if "ぁ" <= c <= "ゖ" or c in "ゝゞ" else c for c in normal)
-
-
-def is_kana(char: str) -> bool:
-    """Return whether *char* is katakana, the long vowel mark or an iteration mark."""
-    return "ァ" <= char <= "ヺ" or char in {LONG_VOWEL_MARK, "ヽ", "ヾ"}
-
-
-def fold_kana(text: str) -> str:
-    """Reduce kana to their first comparison level (``ジェー`` → ``シエエ``), keeping other characters."""
-    return "".join(base for base, _, _ in iter_kana_sort_keys(to_katakana(text)))
+def _fold_case_and_width(text: str) -> str:
+    return unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
 
 
 def fold_text(text: str) -> str:
     """Return a key for comparing texts regardless of character width, case and the length of spaces."""
     return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
-
-
-def iter_kana_sort_keys(text: str) -> Iterable[tuple[str, int, int]]:
-    """Yield a (base character, size, voicing) sort key for each character.
-
-    Size is 0 for a long vowel mark, 1 for small kana and 2 for full size. Voicing is 0 for unvoiced, 1 for
-    voiced and 2 for semi-voiced.
-    """
-    before = ""
-    for char in text:
-        decomposed = unicodedata.normalize("NFD", char)
-        base, marks = decomposed[0], decomposed[1:]
-        if unicodedata.category(base) == "Mn" and before:
-            continue  # A stray combining mark; NFKC has composed the others.
-        sort = 0 if base == LONG_VOWEL_MARK else 1 if base in _SMALL else 2
-        if base == LONG_VOWEL_MARK and before in _VOWEL:
-            base = _VOWEL[before]
-        elif base == "ヽ" and before:
-            base = before
-        base = _SMALL.get(base, base)
-        kana = is_kana(base)
-        yield base if kana else char, sort, 1 if VOICED in marks else 2 if SEMI_VOICED in marks else 0
-        before = base if kana else ""
 
 
 # --- Latin letters ---
@@ -163,151 +118,27 @@ def _expand_repeat_marks(match: re.Match[str]) -> str:
     char, out = match[1], [match[1]]
     for mark in match[2]:
         repeats = (mark == "ヽ" and is_kana(char)) or (mark == "々" and not is_kana(char))
-        char = _VOWEL.get(char, mark) if mark == LONG_VOWEL_MARK else char if repeats else mark
+        char = VOWEL_BY_KANA.get(char, mark) if mark == LONG_VOWEL_MARK else char if repeats else mark
         out.append(char)
     return "".join(out)
 
 
 def to_written_forms(text: str) -> tuple[str, ...]:
     """Return the words of *text* in written form. Punctuation in a word is dropped (978-4 → 9784)."""
-    normal = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
-    folded = normal.translate(_WRITTEN_FORMS)
-    return tuple(
-        (_REPEAT_MARKS.sub(_expand_repeat_marks, folded) if _REPEAT_MARKS.search(folded) else folded).split()
-    )
+    folded = _fold_case_and_width(text).translate(_WRITTEN_FORMS)
+    return tuple(_REPEAT_MARKS.sub(_expand_repeat_marks, folded).split())
 
 
 # --- Phonetic form ---
 
-_KANA_SOUNDS: Final = {
-    "ア": "a i u e o",
-    "カ": "ka ki ku ke ko",
-    "サ": "sa si su se so",
-    "タ": "ta ti tu te to",
-    "ナ": "na ni nu ne no",
-    "ハ": "ha hi hu he ho",
-    "マ": "ma mi mu me mo",
-    "ラ": "ra ri ru re ro",
-    "ガ": "ga gi gu ge go",
-    "ザ": "za zi zu ze zo",
-    "ダ": "da zi zu de do",
-    "バ": "ba bi bu be bo",
-    "パ": "pa pi pu pe po",
-}
-_KANA_ROWS: Final = {
-    "ア": "アイウエオ",
-    "カ": "カキクケコ",
-    "サ": "サシスセソ",
-    "タ": "タチツテト",
-    "ナ": "ナニヌネノ",
-    "ハ": "ハヒフヘホ",
-    "マ": "マミムメモ",
-    "ラ": "ラリルレロ",
-    "ガ": "ガギグゲゴ",
-    "ザ": "ザジズゼゾ",
-    "ダ": "ダヂヅデド",
-    "バ": "バビブベボ",
-    "パ": "パピプペポ",
-}
-_SYLLABLES: Final[dict[str, str]] = {
-    **{
-        kana: sound
-        for row, sounds in _KANA_SOUNDS.items()
-        for kana, sound in zip(_KANA_ROWS[row], sounds.split(), strict=True)
-    },
-    "ヤ": "ya",
-    "ユ": "yu",
-    "ヨ": "yo",
-    "ワ": "wa",
-    "ヰ": "i",
-    "ヱ": "e",
-    "ヲ": "o",
-    "ン": "n",
-    "ヴ": "vu",
-    "ヷ": "va",
-    "ヸ": "vi",
-    "ヹ": "ve",
-    "ヺ": "vo",
-    "ッ": "",
-    LONG_VOWEL_MARK: "",
-    "ヮ": "wa",
-    "ヵ": "ka",
-    "ヶ": "ke",
-    "ァ": "a",
-    "ィ": "i",
-    "ゥ": "u",
-    "ェ": "e",
-    "ォ": "o",
-    "ャ": "ya",
-    "ュ": "yu",
-    "ョ": "yo",
-}
-_SMALL_VOWEL: Final = dict(zip("ァィゥェォャュョ", "aiueoauo", strict=True))
-
-_SEPARATOR: Final = "\0"
-"""Separates a column's values while they are normalized as one string. Stored text never contains NUL."""
-
-_ROMAJI_RULES: Final = (
-    (("ch",), re.compile(r"[tc]ch"), "ch"),
-    (("sh",), re.compile(r"sh(?=i)"), "s"),
-    (("sh",), re.compile(r"sh"), "sy"),
-    (("chi",), re.compile(r"ch(?=i)"), "t"),
-    (("ch", "cy"), re.compile(r"ch|cy"), "ty"),
-    (("tsu",), re.compile(r"ts(?=u)"), "t"),
-    (("fu",), re.compile(r"f(?=u)"), "h"),
-    (("ji", "di"), re.compile(r"[jd](?=i)"), "z"),
-    (("j", "dy"), re.compile(r"jy|dy|j"), "zy"),
-    (("du", "dzu"), re.compile(r"dz?(?=u)"), "z"),
-    (("mb", "mm", "mp"), re.compile(r"m(?=[bmp])"), "n"),
-    (("ou", "oh"), re.compile(r"ou|oh(?![aiueoy])"), "o"),
-)
-"""Rewrite rules for unaccented Latin letters, applied in order.
-
-Each rule starts with substrings that are checked before its pattern runs. That check is about a hundred times
-faster, and most rules do not apply to text romanized from kana.
-"""
-
 _PHONETIC_RUN: Final = re.compile(r"[a-zァ-ヺーヽヾ]+")
 _RUNS: Final = re.compile(r"[A-Za-z\u00c0-\u024f\u0300-\u036f\u3041-\u30ff\uff21-\uff9f]+")
-_MORA: Final = re.compile(
-    "([キシチニヒミリギジヂビピ])([ャュョェ])|([テデ])([ィュ])|([トド])(ゥ)|([フヴツ])([ァィェォ])|([ウクグ])([ァィェォ])"
-    "|([^ \0])([ヽヾ])"
-)
-
-
-def _romanize_digraph(match: re.Match[str]) -> str:
-    """Romanize a kana digraph (キャ kya, シェ sye, ティ ti, ファ fa), or expand an iteration mark."""
-    first, second = (group for group in match.groups() if group is not None)
-    if second in "ヽヾ":
-        return first + (unicodedata.normalize("NFC", first + VOICED) if second == "ヾ" else first)
-    vowel = _SMALL_VOWEL[second]
-    if match[2]:
-        return _SYLLABLES[first][:-1] + "y" + vowel
-    if match[4] or match[6]:
-        return _SYLLABLES[first][:-1] + ("yu" if second == "ュ" else vowel)
-    if match[8]:
-        return {"フ": "f", "ヴ": "v", "ツ": "ts"}[first] + vowel
-    return _SYLLABLES[first][:-1] + "w" + vowel
-
-
-_KANA_TO_ROMAJI: Final = str.maketrans(_SYLLABLES)
 
 
 @lru_cache(maxsize=1 << 16)
 def _romanize_cached(run: str) -> str:
     """Return the phonetic form of a run of kana or unaccented Latin letters. Cached, as words recur."""
-    return _romanize(run)
-
-
-def _romanize(text: str) -> str:
-    latin = text if text.isascii() else _MORA.sub(_romanize_digraph, text).translate(_KANA_TO_ROMAJI)
-    for needed, pattern, sound in _ROMAJI_RULES:
-        if any(substring in latin for substring in needed):
-            latin = pattern.sub(sound, latin)
-    for letter in set(latin) - {" ", _SEPARATOR}:
-        while letter + letter in latin:
-            latin = latin.replace(letter + letter, letter)
-    return latin
+    return romanize(run)
 
 
 class _SpellingTable(dict[int, str | None]):
@@ -328,7 +159,7 @@ def to_phonetic_forms(text: str) -> tuple[str, ...]:
     ``カドカワ`` and ``Kadokawa`` both give ``kadokawa``. Hepburn and Kunrei spellings match, with or without
     macrons: Ōtsū, Ootsuu, Otu and オオツウ all give ``otu``.
     """
-    spelt = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
+    spelt = _fold_case_and_width(text)
     return tuple(filter(None, map(_romanize_cached, _PHONETIC_RUN.findall(spelt.translate(_SPELLING)))))
 
 
@@ -354,7 +185,7 @@ def build_search_texts(columns: Sequence[Sequence[str]]) -> list[str]:
     Each column is normalized as one long string, which is about four times faster.
     """
     filled_columns = [column for column in columns if any(column)]
-    normal = [_normalize_column(column) for column in filled_columns]
+    normal = [_fold_case_and_width(_SEPARATOR.join(column)) for column in filled_columns]
     written = [_column_to_written_forms(text) for text in normal]
     phonetic = [_column_to_phonetic_forms(text) for text in normal]
     return ["\n".join(filter(None, dict.fromkeys(row))) for row in zip(*written, *phonetic, strict=True)] or [
@@ -367,22 +198,15 @@ _NON_PHONETIC_RUN: Final = re.compile(r"[^a-zァ-ヺーヽヾ\0]+")
 _COLUMN_SPELLING: Final = _SpellingTable({0: _SEPARATOR})
 
 
-def _normalize_column(column: Sequence[str]) -> str:
-    joined = _SEPARATOR.join(column)
-    return unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", joined).casefold())
-
-
 def _column_to_written_forms(normal: str) -> list[str]:
     folded = normal.translate(_COLUMN_WRITTEN_FORMS)
-    if _REPEAT_MARKS.search(folded):
-        folded = _REPEAT_MARKS.sub(_expand_repeat_marks, folded)
-    return _split_column(folded)
+    return _split_column(_REPEAT_MARKS.sub(_expand_repeat_marks, folded))
 
 
 def _column_to_phonetic_forms(normal: str) -> list[str]:
     if not to_phonetic_forms("".join(set(normal))):
         return [""] * (normal.count(_SEPARATOR) + 1)  # Only kanji or digits.
-    phonetic = _romanize(_NON_PHONETIC_RUN.sub(" ", normal.translate(_COLUMN_SPELLING)))
+    phonetic = romanize(_NON_PHONETIC_RUN.sub(" ", normal.translate(_COLUMN_SPELLING)))
     return _split_column(phonetic)
 
 
@@ -444,8 +268,8 @@ def rank_search_match(found: str, words: SearchTerms) -> int:
     for forms in typed:
         if tokens & forms:
             continue
-        begins = any(token.startswith(form) for token in tokens for form in forms)
-        worst = max(worst, 2 if begins else 3)
+        is_prefix = any(token.startswith(form) for token in tokens for form in forms)
+        worst = max(worst, 2 if is_prefix else 3)
     return worst
 
 
@@ -454,20 +278,20 @@ def find_match_spans(text: str, words: SearchTerms) -> list[tuple[int, int]]:
 
     The spans are sorted and do not overlap.
     """
-    folded, places = _fold_with_offsets(text)
-    hit: list[tuple[int, int]] = []
+    folded, offsets = _fold_with_offsets(text)
+    spans: list[tuple[int, int]] = []
     for forms in words:
         for form in forms:
             hits = [
-                (places[m.start()], places[m.end() - 1] + 1) for m in re.finditer(re.escape(form), folded)
+                (offsets[m.start()], offsets[m.end() - 1] + 1) for m in re.finditer(re.escape(form), folded)
             ]
             if not hits and form.isascii():
                 hits = _find_phonetic_span(text, form)
-            hit += hits
+            spans += hits
             if hits:
                 break
     joined: list[tuple[int, int]] = []
-    for start, end in sorted(hit):
+    for start, end in sorted(spans):
         if joined and start <= joined[-1][1]:
             joined[-1] = (joined[-1][0], max(end, joined[-1][1]))
         else:
@@ -479,7 +303,7 @@ def _fold_with_offsets(text: str) -> tuple[str, list[int]]:
     """Return the written form of *text*, with spaces, and the source offset of each character."""
     folded, offsets = "", list[int]()
     for offset, char in enumerate(text):
-        normal = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", char).casefold())
+        normal = _fold_case_and_width(char)
         piece = normal.translate(_WRITTEN_FORMS)
         if piece in {LONG_VOWEL_MARK, "ヽ", "々"} and folded:
             piece = _REPEAT_MARKS.sub(_expand_repeat_marks, folded[-1] + piece)[1:]

@@ -27,9 +27,9 @@ def parse_json(text: str | bytes) -> Any:
     try:
         value = json.loads(text)
         if _UNSTORABLE_CHARS.search(json.dumps(value, ensure_ascii=False)):
-            raise ValueError("it holds characters that cannot be kept")
+            raise ValueError("the text contains characters that cannot be stored")
     except RecursionError:
-        raise ValueError("it is nested too deep") from None
+        raise ValueError("the text is nested too deeply") from None
     return value
 
 

@@ -9,7 +9,8 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
-from portal.core.normalization import fold_kana, fold_latin
+from portal.core.kana import fold_kana
+from portal.core.normalization import fold_latin
 from portal.help.markdown import HELP_TEXTS_DIR
 
 _KANA_ROWS: Final = (

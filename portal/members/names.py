@@ -14,7 +14,8 @@ from functools import lru_cache
 from typing import Any, Final, Protocol, TypeVar
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.normalization import fold_latin, is_kana, iter_kana_sort_keys, to_katakana
+from portal.core.kana import is_kana, iter_kana_sort_keys, to_katakana
+from portal.core.normalization import fold_latin
 
 
 class OrderRule(StrEnum):

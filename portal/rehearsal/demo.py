@@ -1,6 +1,6 @@
 """Demo data: a fictional association whose campaign is halfway through (example/association.toml).
 
-The letter that is signed by email is in `demo_letter`, and the finished one in `demo_published_letter`.
+The letter that is signed by email and the published one are in `demo_letter`.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
-from portal.rehearsal import demo_letter, demo_published_letter, demo_sign_on, scenario
+from portal.rehearsal import demo_letter, scenario
 from portal.rehearsal.inputs import build_works_csv, load_example_association, load_example_screenshots
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
@@ -77,10 +77,10 @@ def ensure_demo_data(at: datetime, house: Installation, *, language: str = SOURC
     if not db.read(_is_demo_installation, system_actor(at)):
         create_demo_data(at, house)
         demo_letter.send_demo_letter(at)
-        demo_published_letter.publish_demo_letter(at, house)
+        demo_letter.publish_demo_letter(at, house)
     lines = _describe_sign_in(house.settings)
     if house.settings.is_local_without_proxy and (
-        path := db.read(demo_sign_on.find_demo_link, system_actor(at))
+        path := db.read(demo_letter.find_demo_link, system_actor(at))
     ):
         lines.append(
             msg(
@@ -202,11 +202,11 @@ def create_demo_data(at: datetime, house: Installation) -> str:
         staff, campaign.id, brief, "最初の版です。ご意見をお寄せください。/ First revision; please comment."
     )
     _add_discussion(people, seats["staff"], revision, at)
-    round_ = _open_round(scenario.actor_for_seat(seats["staff"], at - timedelta(days=6)), revision, at)
-    staff_at_vote = scenario.actor_for_seat(seats["staff"], at - timedelta(days=6))
+    staff = scenario.actor_for_seat(seats["staff"], at - timedelta(days=6))
+    round_ = _open_round(staff, revision, at)
     db.run(
         campaigns.move_stage,
-        staff_at_vote,
+        staff,
         campaign_id=campaign.id,
         stage=campaigns.Stage.letter,
         reason="個別の申入れに回答がないため。/ Single requests went unanswered.",

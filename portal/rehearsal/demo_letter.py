@@ -1,22 +1,38 @@
-"""The demo's second campaign: a letter without works lists, sent for signature at Standard assurance."""
+"""The demo's letters at Standard assurance.
+
+One has no works lists and is out for signature. The other has logos and works lists, is published, and has a
+sign-on link with fictional requests for staff to review.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Any, Final
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
+from portal.core.digest import hash_token
+from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.reader import ImportedLetter, import_text
+from portal.letters import service as letters
+from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.rehearsal import scenario
-from portal.rehearsal.inputs import EXAMPLE
+from portal.rehearsal.inputs import EXAMPLE, build_works_csv, load_example_association
 from portal.sending import service as sending
+from portal.signoffs import service as signoffs
+from portal.signoffs.consents import Naming
+from portal.signoffs.dto import RoundView
+from portal.signoffs.sign_on import links
+from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
+from portal.works import service as works
 
 SIGNER_EMAIL: Final = "hana@kumo-toys.example"
 """The signer who has no account and has not answered. Theirs is the last signature needed."""
@@ -68,3 +84,122 @@ def send_demo_letter(at: datetime) -> str:
 def find_seat(session: Session, _act: Actor, member_id: str | None, role: Role) -> members.SeatView:
     """Return the first user with *role* at a member, or at the association if *member_id* is None."""
     return members.list_active_seats(session, member_id, role)[0]
+
+
+_PUBLIC_SLUGS: Final = ("takahashi", "yamazaki", "yoshida", "ginga", "midori", "northlight")
+_UNNAMED_SLUG: Final = "kazahaya"
+"""This company signs too, but withholds its name and its works."""
+_CONTACT: Final = {
+    "name": "Sakura Kumono",
+    "name_ja": "雲野 さくら",
+    "title": "Secretary General",
+    "title_ja": "事務局長",
+    "email": "press@alliance.example",
+}
+
+
+def publish_demo_letter(at: datetime, house: Installation) -> None:
+    """Collect signatures shortly before *at*, issue and publish the letter, and open its link."""
+    system = system_actor(at - timedelta(hours=2))
+    staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), system.at)
+    companies = {member.slug: member for member in db.read(members.list_members, staff)}
+    seats = {
+        slug: db.read(find_seat, staff, companies[slug].id, Role.signatory)
+        for slug in (*_PUBLIC_SLUGS, _UNNAMED_SLUG)
+    }
+    signers = [
+        sending.Signer(companies[slug].names["en"], seat.person_name, seat.email, seat.member_id)
+        for slug, seat in seats.items()
+    ]
+    round_ = _send_letter_to_publish(staff, signers)
+    for row in load_example_association()["member"]:
+        if seat := seats.get(row["slug"]):
+            _sign_letter(scenario.actor_for_seat(seat, at - timedelta(hours=1)), staff, round_, row, house)
+    # The seal's certificate may have been created just now, so the letter cannot be backdated.
+    officer = scenario.actor_for_seat(db.read(find_seat, system, None, Role.officer), at)
+    staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), at)
+    db.run(signoffs.close_round, staff, round_id=round_.id)
+    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
+    db.run(signoffs.countersign_letter, officer, round_id=round_.id, ask_to_issue=False, **digests)
+    issue = scenario.seal_letter(staff, round_.letter_id, house)
+    db.run(letters.publish_issue, staff, issue_id=issue.id)
+    db.run(_open_sign_on_link, staff, view=round_)
+
+
+def _send_letter_to_publish(staff: Actor, signers: list[sending.Signer]) -> signoffs.RoundView:
+    sources = {code: (EXAMPLE / f"published-letter.{code}.md").read_text("utf-8") for code in ("en", "ja")}
+    texts = {code: import_text(text, code, markdown=True).texts[code] for code, text in sources.items()}
+    letter = db.run(
+        sending.create_letter,
+        staff,
+        addressee={"names": {"en": "Driftwood Stream Ltd"}},
+        imported=ImportedLetter(texts),
+        collects_works=True,
+    )
+    return db.run(
+        sending.send_for_signature,
+        staff,
+        letter_id=letter.id,
+        signers=signers,
+        rule="unanimity",
+        deadline=staff.at + timedelta(days=7),
+        letter_options=campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.logos, contact=_CONTACT),
+    )
+
+
+def _sign_letter(
+    signer: Actor, staff: Actor, round_: signoffs.RoundView, row: Mapping[str, Any], house: Installation
+) -> None:
+    assert signer.member_id is not None
+    campaign_id, member_id = round_.campaign_id, signer.member_id
+    db.run(campaigns.answer_invitation, signer, campaign_id=campaign_id, member_id=member_id, join=True)
+    logo = members.prepare_logo((EXAMPLE / "logos" / f"{row['slug']}.png").read_bytes())
+    db.run(members.set_member_logo, signer, member_id=member_id, png=logo, files=house.files)
+    submission = scenario.submit_works_file(signer, campaign_id, build_works_csv(row["works"]), "works.csv")
+    db.run(works.accept_submissions, staff, campaign_id=campaign_id, submission_ids=[submission.id])
+    naming, listing = ("unnamed", "withheld") if row["slug"] == _UNNAMED_SLUG else ("public", "public")
+    scenario.approve_round(signer, round_.id, naming=naming, listing=listing)
+
+
+_REQUESTS: Final = (
+    ("Harbourlight Authors Guild", "Ireland", "Niamh Doyle", "Director", "niamh@harbourlight.example"),
+    ("Tidewater Illustrators Society", "Canada", "Luc Marin", "President", "luc@tidewater.example"),
+    ("Paper Lantern Translators", "Singapore", "Mei Tan", "Chair", "mei@paperlantern.example"),
+    ("Paper Lantern Translators Ltd", "Singapore", "Arun Rao", "Treasurer", "arun@postbox.example"),
+)
+"""The last two are flagged as duplicates."""
+
+
+def _open_sign_on_link(session: Session, act: Actor, *, view: RoundView) -> None:
+    """Open the letter's link on its public page, and add requests as if their codes had been entered."""
+    eligibility = "Associations and companies that represent creators"
+    links.open_link(session, act, letter_id=view.letter_id, eligibility=eligibility, is_public=True)
+    session.add_all(
+        SignOnRequest(
+            id=new_id(),
+            letter_id=view.letter_id,
+            round_id=view.id,
+            state=RequestState.pending,
+            token_hash=hash_token(new_id()),
+            organisation=organisation,
+            location=location,
+            name=name,
+            title=title,
+            email=email,
+            email_key=email,
+            language="en",
+            naming=Naming.public,
+            revision_digest=view.revision_digest,
+            consent_digest=view.consent_digest,
+            frame_digest=view.frame_digest,
+            created_at=act.at,
+            confirmed_at=act.at,
+        )
+        for organisation, location, name, title, email in _REQUESTS
+    )
+
+
+def find_demo_link(session: Session, _act: Actor) -> str:
+    """Return the path of the oldest letter's link that is offered to the public, or ""."""
+    letter_ids = session.scalars(sa.select(SignOnLink.letter_id).order_by(SignOnLink.letter_id)).all()
+    return next((link.path for key in letter_ids if (link := links.find_public_link(session, key))), "")

@@ -87,10 +87,10 @@ def _compose(
     brief: Brief, style: SignatoryStyle = SignatoryStyle.names, *, numbered: bool = False
 ) -> ExampleLetter:
     document = compose_draft(brief, load_example_association()["association"]["names"], on=DAY).document
-    given = brief.as_json()["addressee"]
+    recipient = brief.as_json()["addressee"]
     addressee = {
-        **{key: given.get(key) for key in ("names", "office", "person")},
-        "address": format_address_with_agent(given["address"], given.get("agent")),
+        **{key: recipient.get(key) for key in ("names", "office", "person")},
+        "address": format_address_with_agent(recipient["address"], recipient.get("agent")),
     }
     return ExampleLetter(document, addressee, LetterOptions(numbered, style, _CONTACT), brief=brief)
 

@@ -39,6 +39,7 @@ from portal.works.published_lists.reading import read_list
 EXAMPLE: Final = Path(__file__).resolve().parent / "example"
 SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv", ".xls", ".txt")
 MAX_OPTIONS_BYTES: Final = 10_000
+_INVALID_INPUT: Final = msg("The input is invalid. The rehearsal was not run.")
 
 
 @dataclass(frozen=True)
@@ -114,10 +115,12 @@ def read_rehearsal_input(
     parsed, list_notices = ({}, []) if works_folder is None else _read_works_lists(works_folder, codes)
     lists = None if works_folder is None else {code: works.path for code, works in parsed.items()}
     notices = (*letter_notices, *describe_import(members_file, registry.report), *list_notices)
-    chosen = _read_options(options)
-    style = signatories or (chosen.signatories.value if logos is None else "logos")
+    letter_options = _read_options(options)
+    style = signatories or (letter_options.signatories.value if logos is None else "logos")
     published = None if check_against is None else _read_published_list(check_against, works_folder)
-    chosen = replace(chosen, signatories=campaigns.SignatoryStyle(style), cites_list=published is not None)
+    letter_options = replace(
+        letter_options, signatories=campaigns.SignatoryStyle(style), cites_list=published is not None
+    )
     images = {} if logos is None else _read_logos(logos, codes)
     return RehearsalInput(
         facts,
@@ -129,7 +132,7 @@ def read_rehearsal_input(
         addressee,
         imported,
         images,
-        chosen,
+        letter_options,
         notices,
         parsed,
         published,
@@ -145,7 +148,7 @@ def build_addressee(recipients: Sequence[str]) -> dict[str, Any]:
     if messages:
         raise ValidationError(
             [FieldError("--to", message) for message in messages],
-            msg("The input is invalid. The rehearsal was not run."),
+            _INVALID_INPUT,
         )
     return {"names": {"en": lines[0]}, "recipients": lines[1:]}
 
@@ -180,9 +183,7 @@ def check_output_folder(out: Path) -> None:
 
 
 def _build_input_error(path: Path, sentence: LazyMessage) -> ValidationError:
-    return ValidationError(
-        [FieldError(str(path), sentence)], msg("The input is invalid. The rehearsal was not run.")
-    )
+    return ValidationError([FieldError(str(path), sentence)], _INVALID_INPUT)
 
 
 def _read_bytes(path: Path) -> bytes:
@@ -207,7 +208,7 @@ def _read_options(path: Path | None) -> campaigns.LetterOptions:
             FieldError(f"{path}, {str(problem.where).replace('contact_', 'contact.')}", problem.sentence)
             for problem in error.problems
         ]
-        raise ValidationError(problems, msg("The input is invalid. The rehearsal was not run.")) from error
+        raise ValidationError(problems, _INVALID_INPUT) from error
 
 
 def _read_letter(path: Path) -> ImportedLetter:
@@ -218,29 +219,29 @@ def _read_letter(path: Path) -> ImportedLetter:
         validate_document(imported.to_document("-"))
     except ValidationError as error:
         problems = [FieldError(str(path), problem.sentence) for problem in error.problems]
-        raise ValidationError(problems, msg("The input is invalid. The rehearsal was not run.")) from error
+        raise ValidationError(problems, _INVALID_INPUT) from error
     return imported
 
 
-def _choose_addressee(imported: ImportedLetter, given: Mapping[str, Any] | None) -> dict[str, Any]:
-    """Return the *given* addressee or the letter's own. A salutation without either gets a fictional one."""
+def _choose_addressee(imported: ImportedLetter, addressee: Mapping[str, Any] | None) -> dict[str, Any]:
+    """Return *addressee* or the letter's own. A salutation without either gets a fictional one."""
     language, text = next(iter(imported.texts.items()))
     has_salutation = any(b.kind is BlockKind.salutation for section in text.sections for b in section.blocks)
-    if given is None and not imported.recipient_lines and has_salutation:
-        given = build_addressee(["例示省" if language == "ja" else "Ministry of Examples"])
-    return detect_addressee(imported, given)
+    if addressee is None and not imported.recipient_lines and has_salutation:
+        addressee = build_addressee(["例示省" if language == "ja" else "Ministry of Examples"])
+    return detect_addressee(imported, addressee)
 
 
 def _read_brief(path: Path | None) -> briefs.Brief:
     """Read a brief and check that a letter can be composed from it. None selects the bundled example."""
-    unusable, today = msg("The brief is invalid. The rehearsal was not run."), datetime.now(UTC).date()
+    invalid, today = msg("The brief is invalid. The rehearsal was not run."), datetime.now(UTC).date()
     try:
         data = (
             examples.load_example_brief("brief.toml", today).encode() if path is None else _read_bytes(path)
         )
         brief = briefs.brief_from_toml(data, str(path or "brief.toml"))
     except ValidationError as error:
-        raise ValidationError(error.problems, unusable) from error
+        raise ValidationError(error.problems, invalid) from error
     try:
         compose_draft(brief, load_example_association()["association"]["names"], on=today)
     except ValidationError as error:
@@ -248,7 +249,7 @@ def _read_brief(path: Path | None) -> briefs.Brief:
             FieldError(f"{path or 'brief.toml'}, {problem.where}", problem.sentence)
             for problem in error.problems
         ]
-        raise ValidationError(problems, unusable) from error
+        raise ValidationError(problems, invalid) from error
     return brief
 
 
@@ -256,12 +257,12 @@ def _read_quorum_rule(text: str, codes: list[str]) -> dict[str, Any]:
     """Parse a quorum rule, given inline or as a file name, and check that its members are in *codes*."""
     path = Path(text)
     is_file = path.suffix in {".toml", ".json"}
-    unusable = msg("The quorum rule is invalid. The rehearsal was not run.")
+    invalid = msg("The quorum rule is invalid. The rehearsal was not run.")
     data = _read_bytes(path) if is_file else b""
     try:
         rule = evaluation.parse_rule_file(data, str(path)) if is_file else evaluation.parse_rule(text)
     except ValidationError as error:
-        raise ValidationError(error.problems, unusable) from error
+        raise ValidationError(error.problems, invalid) from error
     try:
         evaluation.bind_members(rule, {code: code for code in codes})
     except ValidationError as error:
@@ -269,7 +270,7 @@ def _read_quorum_rule(text: str, codes: list[str]) -> dict[str, Any]:
             FieldError(f"{path}, {problem.where}" if is_file else problem.where, problem.sentence)
             for problem in error.problems
         ]
-        raise ValidationError(problems, unusable) from error
+        raise ValidationError(problems, invalid) from error
     return rule
 
 
@@ -287,27 +288,25 @@ def _read_published_list(path: Path, works_folder: Path | None) -> tuple[Path, b
     return path, data
 
 
-def _read_members(path: Path, *, needs_codes: bool = True) -> members.ParsedMembersFile:
+def _read_members(path: Path, *, needs_codes: bool) -> members.ParsedMembersFile:
     """Read the members table. Unless *needs_codes* is true, a member without a code is given one."""
-    read = members.read_members_csv(_read_bytes(path))
-    problems = [
-        FieldError(f"{path or 'brief.toml'}, {problem.where}", problem.sentence) for problem in read.problems
-    ]
-    for row, line in zip(read.rows, read.lines, strict=True):
+    result = members.read_members_csv(_read_bytes(path))
+    problems = [FieldError(f"{path}, {problem.where}", problem.sentence) for problem in result.problems]
+    for row, line in zip(result.rows, result.lines, strict=True):
         if needs_codes and not row.slug:
             message = msg(
                 "Add a member code (slug) to this row so that the member can be matched to its works list."
             )
             problems.append(FieldError(f"{path}, line {line}", message))
         problems += _check_printable(f"{path}, line {line}", *row.names.values())
-    if not read.rows and not problems:
+    if not result.rows and not problems:
         problems = [FieldError(str(path), msg("This file contains no members."))]
     if problems:
-        problems += _list_possible_causes(path, read.report)
+        problems += _list_possible_causes(path, result.report)
         raise ValidationError(problems, msg("The member list is invalid. The rehearsal was not run."))
-    taken = {row.slug for row in read.rows}
+    taken = {row.slug for row in result.rows}
     unused = (code for number in count(1) if (code := f"member-{number}") not in taken)
-    return replace(read, rows=tuple(replace(row, slug=row.slug or next(unused)) for row in read.rows))
+    return replace(result, rows=tuple(replace(row, slug=row.slug or next(unused)) for row in result.rows))
 
 
 def _read_logos(folder: Path, codes: list[str]) -> dict[str, bytes]:
@@ -351,15 +350,15 @@ def _read_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, ParsedL
     for code, path in lists.items():
         data = _read_bytes(path)
         try:
-            read = spreadsheet.read_works_file(data)
+            result = spreadsheet.read_works_file(data)
         except spreadsheet.ReadError as error:
             where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
             problems.append(FieldError(where, error.sentence))
             continue
-        if errors := _check_works_list(path, read):
-            problems += [*errors, *_list_possible_causes(path, read.report)]
-        notices += describe_import(path, read.report)
-        parsed[code] = ParsedList(path, data, read)
+        if errors := _check_works_list(path, result):
+            problems += [*errors, *_list_possible_causes(path, result.report)]
+        notices += describe_import(path, result.report)
+        parsed[code] = ParsedList(path, data, result)
     if problems:
         raise ValidationError(problems, msg("The works lists are invalid. The rehearsal was not run."))
     return parsed, notices
@@ -381,18 +380,18 @@ def _list_possible_causes(path: Path, report: ImportReport) -> list[FieldError]:
     return [FieldError(str(path), notice.message) for notice in report.notices]
 
 
-def _check_works_list(path: Path, read: spreadsheet.ReadResult) -> list[FieldError]:
-    if not (read.mapping.names_title or _has_plausible_titles(read)):
+def _check_works_list(path: Path, result: spreadsheet.ReadResult) -> list[FieldError]:
+    if not (result.mapping.names_title or _has_plausible_titles(result)):
         return [FieldError(str(path), spreadsheet.NO_TITLES)]
     problems = [
         FieldError(f"{path}, line {problem.line}, column {problem.column}", problem.sentence)
-        for problem in read.problems
+        for problem in result.problems
     ]
-    characters = {char for row in read.rows for char in row.title + row.title_ja + row.title_en}
+    characters = {char for row in result.rows for char in row.title + row.title_ja + row.title_en}
     if are_chars_printable("".join(characters), "serif"):
         return problems
-    headers = {column: name for name, column in read.mapping.imported_columns}
-    for row in read.rows:
+    headers = {column: name for name, column in result.mapping.imported_columns}
+    for row in result.rows:
         for column in TITLE_FIELDS:
             where = f"{path}, line {row.line}, column {headers.get(column, column.value)}"
             text = {
@@ -405,9 +404,9 @@ def _check_works_list(path: Path, read: spreadsheet.ReadResult) -> list[FieldErr
     return problems
 
 
-def _has_plausible_titles(read: spreadsheet.ReadResult) -> bool:
+def _has_plausible_titles(result: spreadsheet.ReadResult) -> bool:
     """Return True if most titles contain a letter, so that a guessed title column only needs a notice."""
-    return 2 * sum(any(map(str.isalpha, row.title)) for row in read.rows) > len(read.rows)
+    return 2 * sum(any(map(str.isalpha, row.title)) for row in result.rows) > len(result.rows)
 
 
 def _check_printable(where: str, *texts: str) -> list[FieldError]:

@@ -45,7 +45,7 @@ class ProgressReporter:
         A terminal shows a progress bar. Otherwise one line is printed when the phase ends.
         """
         name, started, done = title.render(self.language), monotonic(), 0
-        with self._bar(name, total) as show:
+        with self._open_bar(name, total) as show:
 
             def step(count: int = 1) -> None:
                 nonlocal done
@@ -53,19 +53,18 @@ class ProgressReporter:
                 show(done)
 
             yield step
+        if not self._shows_bar:
+            self.print_line(f"{name}: {done}")
         self.phases.append((name, done, monotonic() - started))
 
+    @property
+    def _shows_bar(self) -> bool:
+        return self.console.is_terminal and not self.console.is_dumb_terminal
+
     @contextmanager
-    def _bar(self, name: str, total: int) -> Iterator[Callable[[int], None]]:
-        if not self.console.is_terminal or self.console.is_dumb_terminal:
-            done = 0
-
-            def count(now: int) -> None:
-                nonlocal done
-                done = now
-
-            yield count
-            self.print_line(f"{name}: {done}")
+    def _open_bar(self, name: str, total: int) -> Iterator[Callable[[int], None]]:
+        if not self._shows_bar:
+            yield lambda _done: None
             return
         bar = Progress(
             TextColumn("{task.description:<28}", markup=False),
@@ -76,7 +75,7 @@ class ProgressReporter:
         )
         with bar:
             task = bar.add_task(name, total=total)
-            yield lambda now: bar.update(task, completed=now, total=max(now, total))
+            yield lambda done: bar.update(task, completed=done, total=max(done, total))
 
     def print_line(self, text: LazyMessage | str) -> None:
         """Print one line."""

@@ -6,10 +6,11 @@ import re
 import secrets
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from email.message import EmailMessage
+from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
@@ -104,47 +105,59 @@ def run_rehearsal(
     what is missing, and the output of any earlier run is deleted from *out*.
     """
     inputs.check_output_folder(out)
-    with ExitStack() as stack:
-        workspace = workspace or stack.enter_context(schema.open_workspace())
-        settings = _build_settings(workspace.folder)
+    read_input = partial(
+        inputs.read_rehearsal_input,
+        members_file,
+        works_folder,
+        brief=brief,
+        quorum_rule=quorum_rule,
+        approve=approve,
+        order=order,
+        recipients=recipients,
+        letter=letter,
+        signatories=signatories,
+        logos=logos,
+        options=options,
+        check_against=check_against,
+    )
+    with nullcontext(workspace) if workspace else schema.open_workspace() as opened:
+        return _rehearse(opened, read_input, out, make_worker, ProgressReporter(language))
+
+
+def _rehearse(
+    workspace: schema.Workspace,
+    read_input: Callable[[], RehearsalInput],
+    out: Path,
+    make_worker: MakeWorker,
+    report: ProgressReporter,
+) -> bool:
+    """Read the input while the installation's keys are being generated, then run and verify the campaign."""
+    settings = _build_settings(workspace.folder)
+    with ThreadPoolExecutor(1) as pool, EditionVerifier() as verifier:
         # Generating keys and encoding an image release the GIL.
-        pool = stack.enter_context(ThreadPoolExecutor(1))
         installation, signature = pool.submit(open_installation, settings), pool.submit(_load_signature)
-        rehearsal_input = inputs.read_rehearsal_input(
-            members_file,
-            works_folder,
-            brief=brief,
-            quorum_rule=quorum_rule,
-            approve=approve,
-            order=order,
-            recipients=recipients,
-            letter=letter,
-            signatories=signatories,
-            logos=logos,
-            options=options,
-            check_against=check_against,
-        )
-        report, verifier = ProgressReporter(language), stack.enter_context(EditionVerifier())
+        rehearsal_input = read_input()
         _print_notices(report, rehearsal_input)
         configure_mappers()  # The first query would do this, and the migration may still be running.
         workspace.wait_for_migration()
-        stack.enter_context(_use_temporary_installation(settings))
-        try:
-            # The sandboxes load one after the other, so that they need only one spare core.
-            verifier.prepare_sandbox()
-            with identity.share_password_hash(scenario.PASSWORD):
-                context = _open(installation.result(), signature.result(), make_worker, report)
-                member_ids = _create_members(context, rehearsal_input.registry)
-            round_id, letter_id = _run_campaign(context, rehearsal_input, member_ids)
-            verifier.prepare_sandbox()
-            issue, sealed_at = _close_and_issue(context, round_id, letter_id)
-        except PortalError:
-            output.clear_output(out)
-            raise
-        files = _collect_results(context, issue)
-        with verifier.verify(report, files, workspace.folder / "verification"):
-            context.worker.drain(sealed_at)  # Writes the emails.
-            _write_results(out, files, settings.outbox_dir)
+        with _use_temporary_installation(settings):
+            try:
+                # The sandboxes load one after the other, so that they need only one spare core.
+                verifier.prepare_sandbox()
+                with identity.share_password_hash(scenario.PASSWORD):
+                    context = _create_context(installation.result(), signature.result(), make_worker, report)
+                    member_ids = _create_members(context, rehearsal_input.registry)
+                round_id, letter_id = _run_campaign(context, rehearsal_input, member_ids)
+                verifier.prepare_sandbox()
+                issue, sealed_at = _close_and_issue(context, round_id, letter_id)
+            except PortalError:
+                output.clear_output(out)
+                raise
+            files = _collect_results(context, issue)
+            with verifier.verify(report, files, workspace.folder / "verification"):
+                context.worker.drain(sealed_at)  # Writes the emails.
+                with output.reporting_write_errors():
+                    output.write_output(out, files, settings.outbox_dir)
     return verifier.print_verdicts(report, files)
 
 
@@ -223,7 +236,7 @@ def _load_signature() -> bytes:
     return scenario.load_signature(next(person for person in people if person["key"] == "officer"))
 
 
-def _open(
+def _create_context(
     house: Installation, signature: bytes, make_worker: MakeWorker, report: ProgressReporter
 ) -> _RehearsalContext:
     """Create the association, a staff user, and an officer with this *signature*."""
@@ -276,11 +289,8 @@ def _create_campaign_and_draft(
 ) -> tuple[str, drafting.RevisionView]:
     """Create the campaign and publish its letter. Return the campaign's ID and the revision."""
     brief, staff = rehearsal_input.facts, context.staff()
-    invited, order, collects_works = (
-        member_ids.values(),
-        rehearsal_input.order,
-        rehearsal_input.lists is not None,
-    )
+    invited, order = member_ids.values(), rehearsal_input.order
+    collects_works = rehearsal_input.lists is not None
     addressee, imported = rehearsal_input.addressee, rehearsal_input.letter
     with context.report.phase(msg("Letter and draft"), 2) as step:
         if imported is None:
@@ -324,10 +334,9 @@ def _check_against_list(context: _RehearsalContext, campaign_id: str, path: Path
     """Run the check as a background task. No member confirms a possible match, so none counts."""
     scenario.enqueue_list_check(context.staff(), context.house, campaign_id, path.name, data)
     context.worker.drain()
-    staff = context.staff()
     check = db.fetch(published_lists.get_current_check, campaign_id)
     assert check is not None, "the list was validated with the other input"
-    counted = db.read(lambda session, act: published_lists.list_counted(session, check.id, act.at), staff)
+    counted = db.fetch(published_lists.list_counted, check.id, datetime.now(UTC))
     summary = msg(
         "Rows: %(rows)s. Identifier matches: %(count)s.",
         rows=check.row_count,
@@ -350,7 +359,7 @@ def _run_campaign(
     report = context.report
     campaign_id, revision = _create_campaign_and_draft(context, rehearsal_input, member_ids)
     for warning in check_typed_signatories(revision.document):
-        report.print_line(warning.sentence.render(report.language))
+        report.print_line(warning.sentence)
     _upload_logos(context, rehearsal_input.logos, member_ids)
     for member_id in member_ids.values():
         act = context.member(member_id)
@@ -380,7 +389,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
 
     Raises `Conflict` if the quorum is not met or a text cannot be printed.
     """
-    verdict = db.read(lambda session, act: signoffs.get_verdict(session, round_id, act.at), context.staff())
+    verdict = db.fetch(signoffs.get_verdict, round_id, datetime.now(UTC))
     if not verdict.reached:
         context.report.table()
         missing = join_messages(verdict.missing)
@@ -431,8 +440,3 @@ def _collect_results(context: _RehearsalContext, issue: IssueView) -> dict[str, 
         if projection["schedule"]:
             written[f"schedule.{view.edition}.csv"] = files.get(view.schedule_digest)
     return written
-
-
-def _write_results(out: Path, files: Mapping[str, bytes], outbox: Path) -> None:
-    with output.reporting_write_errors():
-        output.write_output(out, files, outbox)

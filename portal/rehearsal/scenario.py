@@ -15,8 +15,6 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any, cast
 
-from sqlalchemy.orm import Session
-
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, StepUpProof, system_actor
@@ -124,13 +122,9 @@ def invite_and_accept(
             password=PASSWORD,
         )
         person_ids[address] = accepted.person_id
-        seats.append(db.read(_get_seat, inviter, accepted.seat_id))
+        seats.append(db.fetch(members.load_seat, accepted.seat_id))
         step()
     return seats
-
-
-def _get_seat(session: Session, _act: Actor, seat_id: str) -> members.SeatView:
-    return members.load_seat(session, seat_id)
 
 
 def _read_invitation_tokens(outbox: Path) -> dict[str, list[str]]:

@@ -23,7 +23,7 @@ from portal.letters.dto import PublicLetter
 from portal.letters.verification import service as verification
 from portal.letters.views.letters import ReferenceForm, VerifyForm
 from portal.notifications.inbox import read_inbox_message
-from portal.rehearsal import demo, demo_letter, demo_sign_on, scenario
+from portal.rehearsal import demo, demo_letter, scenario
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.forms import Form
@@ -65,7 +65,7 @@ def find_demo_sample() -> PublicLetter | None:
 @bp.app_template_global()
 def find_demo_sign_on_path() -> str:
     """Return the path of the demo's sign-on link. Outside the demo, return ""."""
-    return db.read(demo_sign_on.find_demo_link, current_actor()) if is_demo_available() else ""
+    return db.read(demo_letter.find_demo_link, current_actor()) if is_demo_available() else ""
 
 
 @bp.app_template_global()

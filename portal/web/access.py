@@ -22,9 +22,7 @@ from portal.web.context import (
     current_language,
     get_signed_in_user,
 )
-from portal.web.forms import (
-    SEAT_FIELD,
-)
+from portal.web.forms import SEAT_FIELD
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_settings
 
@@ -57,11 +55,7 @@ def public(
 
 
 def _make_route_decorator(
-    bp: Blueprint,
-    rule: str,
-    access: Permission | str,
-    methods: Sequence[str],
-    most_bytes: int | None = None,
+    bp: Blueprint, rule: str, access: Permission | str, methods: Sequence[str], most_bytes: int | None
 ) -> Callable[[View], View]:
     def register(view: View) -> View:
         view.access = access  # type: ignore[attr-defined]  # read by check_access and the application-wide tests
@@ -94,19 +88,24 @@ def check_access() -> ResponseReturnValue | None:
             return _respond_to_superseded_token()
         if request.method not in SAFE_METHODS:
             raise SignInRequiredError
-        return redirect(url_for("identity.sign_in", next=request.full_path.rstrip("?")), 303)
+        return _redirect_and_return("identity.sign_in")
     return None if access in SELF_SERVICE_PERMISSIONS else _check_seat(Permission(access))
+
+
+def _redirect_and_return(endpoint: str) -> ResponseReturnValue:
+    """Redirect to *endpoint*, which sends the user back to the current page."""
+    return redirect(url_for(endpoint, next=request.full_path.rstrip("?")), 303)
 
 
 def _check_seat(permission: Permission) -> ResponseReturnValue | None:
     """Require a selected seat, a second factor if the seat needs one, and a role with *permission*."""
     _require_same_seat()
     if get_signed_in_user().seat_id is None:
-        return redirect(url_for("members.seats", next=request.full_path.rstrip("?")), 303)
+        return _redirect_and_return("members.seats")
     if get_signed_in_user().needs_second_factor:
         if request.method not in SAFE_METHODS:
             raise SecondFactorRequiredError
-        return redirect(url_for("identity.second_factor", next=request.full_path.rstrip("?")), 303)
+        return _redirect_and_return("identity.second_factor")
     if not POLICY[permission].roles & get_signed_in_user().roles:
         raise _build_access_error()
     return None
@@ -130,7 +129,7 @@ def _respond_to_superseded_token() -> ResponseReturnValue:
         raise StaleDataError(msg("Another request from this browser was in progress. Try again."))
     if request.headers.get("HX-Request"):
         return "", 204
-    return redirect(url_for("identity.sign_in", next=request.full_path.rstrip("?")), 303)
+    return _redirect_and_return("identity.sign_in")
 
 
 def _build_access_error() -> PortalError:

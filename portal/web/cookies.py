@@ -31,13 +31,13 @@ class SessionCookie(SecureCookieSessionInterface):
         """Open the session and record the token that it arrived with."""
         session = super().open_session(app, request)
         if session is not None:
-            session.came_with = session.get(_TOKEN_KEY)  # type: ignore[attr-defined]  # read by save_session
+            session.initial_token = session.get(_TOKEN_KEY)  # type: ignore[attr-defined]  # read by save_session
         return session
 
     def save_session(self, app: Flask, session: SessionMixin, response: Response) -> None:
         """Write the cookie, unless its token is superseded or cannot be checked. Remove a dead token."""
         token = session.get(_TOKEN_KEY)
-        if session.modified and token is not None and token == getattr(session, "came_with", None):
+        if session.modified and token is not None and token == getattr(session, "initial_token", None):
             state = _get_token_state(token)
             if state in {"superseded", "unknown"}:
                 return

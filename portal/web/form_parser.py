@@ -41,9 +41,8 @@ class _LimitedFormParser(FormDataParser):
                 raise BadRequest
             return rest, form, files
         max_bytes = self.max_form_memory_size
-        if (
-            max_bytes is not None and (content_length or 0) > 3 * max_bytes
-        ):  # Percent-encoding can triple the size.
+        # Percent-encoding can triple the size.
+        if max_bytes is not None and (content_length or 0) > 3 * max_bytes:
             raise RequestEntityTooLarge
         return stream, self.cls(parse_urlencoded(stream.read(), max_bytes)), self.cls()
 

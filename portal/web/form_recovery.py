@@ -18,11 +18,10 @@ from werkzeug.exceptions import HTTPException, MethodNotAllowed
 from wtforms import BooleanField, SelectField
 
 from portal.core.i18n.messages import msg
-from portal.web.context import current_language
+from portal.web.context import SAFE_METHODS, current_language
 from portal.web.forms import SEAT_FIELD, find_form_field
 from portal.web.parameters import validate_local_path
 
-_SAFE_METHODS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 _SENSITIVE_FIELDS: Final = re.compile(
     r"password|token|secret|passkey|code$|^(old|new|recovery)$", re.IGNORECASE
 )
@@ -110,10 +109,14 @@ def _format_field(name: str, value: str) -> tuple[str, str]:
 
 def capture_form() -> SavedForm | None:
     """Capture the current request's form. Return None for a safe method or an unreadable form."""
-    if request.method in _SAFE_METHODS:
+    if request.method in SAFE_METHODS:
         return None
     try:
-        fields = tuple((k, v) for k, v in request.form.items(multi=True) if is_preserved(request.endpoint, k))
+        fields = tuple(
+            (name, value)
+            for name, value in request.form.items(multi=True)
+            if is_preserved(request.endpoint, name)
+        )
         has_files = any(file.filename for file in request.files.values())
     except (HTTPException, UnicodeError):
         return None

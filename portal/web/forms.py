@@ -216,7 +216,7 @@ class StepUpForm(Form):
     @property
     def needs_step_up(self) -> bool:
         """Whether step-up authentication is still required for this action."""
-        return self._standing(current_actor()) is None
+        return self._find_recent_proof(current_actor()) is None
 
     @cached_property
     def available_factors(self) -> frozenset[FactorKind]:
@@ -237,7 +237,7 @@ class StepUpForm(Form):
                 return url_for("identity.oidc_again", provider_id=factor.detail["provider"])
         return None
 
-    def _standing(self, act: Actor) -> StepUpProof | None:
+    def _find_recent_proof(self, act: Actor) -> StepUpProof | None:
         return get_hooks().find_recent_step_up(get_signed_in_user().token, self.permission, self.about, act)
 
     def verify_step_up(self) -> Actor:
@@ -259,7 +259,7 @@ class StepUpForm(Form):
         if get_signed_in_user().is_code_session:
             return self._prove_with_emailed_code(act)
         if not any(credentials.values()):
-            recent_proof = self._standing(act)
+            recent_proof = self._find_recent_proof(act)
             if recent_proof is None and self.needs_enrolment:
                 raise SecondFactorRequiredError
             return replace(act, proof=recent_proof)
@@ -267,7 +267,7 @@ class StepUpForm(Form):
 
     def _prove_with_emailed_code(self, act: Actor) -> Actor:
         """Accept a recent code, verify the submitted one, or email one and ask for it."""
-        if recent_proof := self._standing(act):
+        if recent_proof := self._find_recent_proof(act):
             return replace(act, proof=recent_proof)
         return self._verify(act, {"code": self.code.data or ""})
 

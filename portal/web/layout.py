@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import lru_cache, partial
+from functools import lru_cache
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -29,7 +29,6 @@ from portal.web.forms import render_seat_field
 from portal.web.hooks import get_hooks
 from portal.web.jinja import environment, filters
 from portal.web.jinja.filters import finalize, get_native_language_name
-from portal.web.jinja.highlight import highlight_company_name, highlight_matches
 from portal.web.local_access import is_demo_available, is_inbox_available
 from portal.web.parameters import validate_local_path
 
@@ -155,10 +154,7 @@ def init(app: Flask, settings: Settings) -> None:
     assets.init(app)
     environment.init(app)
     app.jinja_env.filters.update(filters.FILTERS)
-    app.jinja_env.filters.update(
-        marked=highlight_matches,
-        company_marked=partial(highlight_company_name, line=filters.format_company_name),
-    )
+
     app.jinja_env.globals.update(
         asset=get_static_url,
         at=is_endpoint_under,
@@ -179,5 +175,5 @@ def init(app: Flask, settings: Settings) -> None:
         is_demo_available=is_demo_available,
         is_inbox_available=is_inbox_available,
         may=current_user_may,
+        portal_name=_l("Rensho"),
     )
-    app.jinja_env.globals["portal_name"] = _l("Rensho")

@@ -119,9 +119,8 @@ def make_download_response(data: bytes | str, name: str, mimetype: str) -> Respo
 
 def wants_json() -> bool:
     """Return True if errors should be returned as problem+json instead of HTML."""
-    is_api_request = (
-        request.path.startswith("/api/") and request.blueprint != "api"
-    )  # The "api" blueprint serves the HTML pages about the API.
+    # The "api" blueprint serves the HTML pages about the API.
+    is_api_request = request.path.startswith("/api/") and request.blueprint != "api"
     return is_api_request or request.accept_mimetypes.best == "application/problem+json"
 
 
@@ -133,10 +132,7 @@ def _build_error_response(
         return Response(str(sentence), status, mimetype="text/plain")
     try:
         return _render_error(status, code, sentence, problems)
-    except (
-        DatabaseBusyError,
-        SQLAlchemyError,
-    ):  # The page header queries the database for the signed-in user.
+    except (DatabaseBusyError, SQLAlchemyError):  # The page header queries the signed-in user.
         return _render_fallback_page(_get_error_heading(status, code), sentence), status
 
 

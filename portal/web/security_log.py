@@ -38,10 +38,7 @@ def _should_log(status: int) -> bool:
 def _is_authenticated() -> bool:
     try:
         return bool(current_user.is_authenticated)
-    except (
-        DatabaseBusyError,
-        SQLAlchemyError,
-    ):  # Do not replace the original error if the database is unavailable.
+    except (DatabaseBusyError, SQLAlchemyError):  # Do not replace the original error.
         return False
 
 

@@ -61,7 +61,7 @@ def test_cli_uploads_and_downloads_file_as_oauth_client(run, tmp_path):
 
 @pytest.mark.integration
 def test_cli_retry_after_lost_response_creates_no_duplicate(run, monkeypatch):
-    once, responses, before = client.ApiClient._once, [], scenario.list_path_values()["member_id"]
+    once, responses, before = client.ApiClient._send_once, [], scenario.list_path_values()["member_id"]
 
     def drop_first_response(*args):
         responses.append(once(*args))
@@ -69,7 +69,7 @@ def test_cli_retry_after_lost_response_creates_no_duplicate(run, monkeypatch):
             raise ConnectionResetError
         return responses[-1]
 
-    monkeypatch.setattr(client.ApiClient, "_once", drop_first_response)
+    monkeypatch.setattr(client.ApiClient, "_send_once", drop_first_response)
     created = run("create-member", "names.en=Kumo", "category=games", "-Hc", "id").stdout.strip()
     assert scenario.list_path_values()["member_id"] == [*before, created]
 

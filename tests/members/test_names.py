@@ -9,7 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.normalization import fold_kana, fold_latin, to_katakana
+from portal.core.kana import fold_kana, to_katakana
+from portal.core.normalization import fold_latin
 from portal.members.names import OrderRule, describe_order_rule, printed_name, printed_names, sort_members
 
 

@@ -362,7 +362,7 @@ INVALID_INPUTS = {
 def test_invalid_input_stops_the_rehearsal_before_anything_runs(inputs, case, expected, monkeypatch):
     arguments = break_input(inputs, case)
     before = {path: path.read_bytes() for path in inputs.folder.rglob("*") if path.is_file()}
-    monkeypatch.setattr("portal.rehearsal.runner._open", lambda *_: pytest.fail("it ran"))
+    monkeypatch.setattr("portal.rehearsal.runner._create_context", lambda *_: pytest.fail("it ran"))
     with pytest.raises(ValidationError) as caught:
         rehearse(inputs, **arguments)
     text = "\n".join(f"{problem.where}: {problem.sentence}" for problem in caught.value.problems)

@@ -14,7 +14,6 @@ from flask import Response
 
 from portal import db
 from portal.api.auth import tokens
-from portal.api.auth.bearer import authenticate_token
 from portal.api.models import TokenKind
 from portal.web.context import current_actor
 
@@ -36,7 +35,7 @@ class _Client:
 
     def check_client_secret(self, secret: str) -> bool:
         try:
-            caller = authenticate_token(current_actor(), secret, TokenKind.client)
+            caller = tokens.authenticate_token(current_actor(), secret, TokenKind.client)
         except tokens.InvalidTokenError:
             return False
         self.scopes = caller.scopes
@@ -73,9 +72,9 @@ def create_token_response() -> Response:
         "default", BearerTokenGenerator(lambda **_: tokens.generate_token_secret(), None, seconds)
     )
     try:
-        answer = server.create_token_response()
+        response = server.create_token_response()
     except OAuth2Error as error:  # Raised for plain HTTP.
-        answer = server.handle_error_response(None, error)
+        response = server.handle_error_response(None, error)
     except ValueError:  # Authlib raises this for non-UTF-8 credentials and malformed grant types.
-        answer = server.handle_error_response(None, InvalidRequestError())
-    return cast("Response", answer)
+        response = server.handle_error_response(None, InvalidRequestError())
+    return cast("Response", response)

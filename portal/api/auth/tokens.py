@@ -26,6 +26,7 @@ from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, Portal
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
+from portal.identity import rate_limits
 from portal.identity import service as identity
 from portal.members import service as members
 
@@ -163,6 +164,27 @@ def get_calendar_token(session: Session, act: Actor) -> TokenView | None:
 # --- Authentication ---
 
 
+def authenticate_token(act: Actor, secret: str, kind: TokenKind) -> ApiCaller:
+    """Return the caller that *secret* belongs to.
+
+    Raises `InvalidTokenError`, or `RateLimitExceeded` after many failures from one IP address. A valid token
+    is never rate limited: it cannot be guessed, and calendar services fetch many feeds from one IP address.
+    """
+    if not secret:
+        raise InvalidTokenError
+    try:
+        caller = db.read(resolve_caller, act, secret=secret, kind=kind)
+    except InvalidTokenError:
+        limits = rate_limits.get_rate_limits("api-token", act)
+        # Check read-only first, so that a blocked client never takes the write lock.
+        db.read(rate_limits.check_rate_limits, act, limits=limits)
+        db.run(rate_limits.count_attempt, act, limits=limits)
+        raise
+    if not caller.is_noted:
+        db.run(record_token_use, act, token_id=caller.token_id)
+    return caller
+
+
 def resolve_caller(
     session: Session, act: Actor, *, secret: str, kind: TokenKind = TokenKind.bearer
 ) -> ApiCaller:
@@ -177,7 +199,7 @@ def resolve_caller(
         row = session.get_one(ApiToken, access.token_id)
     if row is None or (seat := _find_active_seat(session, row, act.at)) is None:
         raise InvalidTokenError
-    acting = replace(
+    seat_actor = replace(
         act,
         person_id=seat.person_id,
         person_name=seat.person_name,
@@ -189,7 +211,7 @@ def resolve_caller(
         language=seat.language if kind is TokenKind.calendar else act.language,
     )
     is_noted = row.last_used_at is not None and act.at - row.last_used_at < LAST_USED_RESOLUTION
-    return ApiCaller(row.id, acting, frozenset(access.scopes if access else row.scopes), is_noted)
+    return ApiCaller(row.id, seat_actor, frozenset(access.scopes if access else row.scopes), is_noted)
 
 
 def record_token_use(session: Session, act: Actor, *, token_id: str) -> None:

@@ -79,10 +79,10 @@ class ResponseModel(BaseModel):
     model_config = ConfigDict(from_attributes=True, frozen=True, defer_build=True)
 
     @classmethod
-    def of(cls, view: object, /, **given: object) -> Self:
+    def of(cls, view: object, /, **overrides: object) -> Self:
         """Build the model from the attributes of *view*, overridden by the keyword arguments."""
         return cls.model_validate(
-            {name: given[name] if name in given else getattr(view, name) for name in cls.model_fields}
+            {name: overrides[name] if name in overrides else getattr(view, name) for name in cls.model_fields}
         )
 
 

@@ -344,13 +344,13 @@ def get_text(session: Session, act: Actor, letter_id: Id) -> WorkingCopy:
 def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_match: IfMatch) -> WorkingCopy:
     """Save the working copy. The text is validated when it is published."""
     drafting.lock_letter(session, letter_id)
-    present = get_text(session, act, letter_id)
-    if_match.require(present)
-    if body.texts.keys() - present.texts.keys():
+    current = get_text(session, act, letter_id)
+    if_match.require(current)
+    if body.texts.keys() - current.texts.keys():
         raise ValidationError([FieldError("texts", msg("The letter is not available in this language."))])
     return _serialize_working_copy(
         working_copy.save_texts(
-            session, act, letter_id=letter_id, texts=body.texts, versions=present.versions
+            session, act, letter_id=letter_id, texts=body.texts, versions=current.versions
         )
     )
 
@@ -414,9 +414,8 @@ def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
         )
         for entry in library.list_clause_entries(session, act)
     )
-    return paging.page(
-        clauses, lambda entry: digest_of(entry.id)[-32:]
-    )  # Not every clause id is a valid cursor.
+    # Not every clause id is a valid cursor.
+    return paging.page(clauses, lambda entry: digest_of(entry.id)[-32:])
 
 
 @api.route("GET /campaigns/{campaign_id}/issues", READ, msg("List issued letters"))

@@ -213,10 +213,10 @@ def get_round(session: Session, act: Actor, round_id: Id) -> Round:
 @api.route("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote’s deadline"))
 def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if_match: IfMatch) -> Round:
     """Extend the deadline and notify everyone on the roll."""
-    present = get_round(session, act, round_id)
-    if_match.require(present)
+    current = get_round(session, act, round_id)
+    if_match.require(current)
     return _serialize_round(
-        signoffs.extend_round(session, act, round_id=round_id, shown=present.deadline, **body.model_dump())
+        signoffs.extend_round(session, act, round_id=round_id, shown=current.deadline, **body.model_dump())
     )
 
 

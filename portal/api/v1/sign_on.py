@@ -51,12 +51,15 @@ class SignOnOutcome(ResponseModel):
 @api.route(f"GET {_PATH}", Scope.sign_on_read, msg("List pending requests to sign"))
 def list_sign_on_requests(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[SignOnRequest]:
     """List the requests that await review."""
-    found = queue.find_queue(session, act, letter_id=letter_id)
+    pending = queue.find_queue(session, act, letter_id=letter_id)
     return paging.page(
         SignOnRequest.of(
-            one.answer, id=one.id, flags=one.flags, similar_members=[member.id for member in one.members]
+            request.answer,
+            id=request.id,
+            flags=request.flags,
+            similar_members=[member.id for member in request.members],
         )
-        for one in (found.requests if found and found.original.letter_id == letter_id else ())
+        for request in (pending.requests if pending and pending.original.letter_id == letter_id else ())
     )
 
 

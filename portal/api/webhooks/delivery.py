@@ -148,12 +148,12 @@ def enqueue_webhooks(session: Session, act: Actor) -> int:
         WebhookEndpoint.disabled_at.is_(None), WebhookEndpoint.sent_to < size
     )
     for row in session.scalars(query.with_for_update()):
-        upto = min(size, row.sent_to + WEBHOOK_BATCH_SIZE)
-        for entry in reversed(log.list_log_entries(session, act, before=upto, limit=upto - row.sent_to)):
+        end = min(size, row.sent_to + WEBHOOK_BATCH_SIZE)
+        for entry in reversed(log.list_log_entries(session, act, before=end, limit=end - row.sent_to)):
             if not row.kinds or entry.kind.startswith(tuple(row.kinds)):
                 _enqueue_job(session, {"endpoint": row.id, "position": entry.position}, act.at)
                 queued += 1
-        row.sent_to = upto
+        row.sent_to = end
     return queued
 
 
@@ -258,15 +258,15 @@ def _send_webhook(
     """Like `post_webhook`, but also return how long the receiver must be left alone."""
     pause = timedelta(0)
     try:
-        answer = http_client.send_request(
+        response = http_client.send_request(
             "POST", url, headers=headers, body=body, reach=EgressPolicy(loopback=loopback), seconds=TIMEOUT
         )
     except ValidationError:
         return None, "the address is not allowed", pause
     except (OSError, HTTPException, ValueError) as error:
         return None, f"{type(error).__name__}: {error}", pause
-    if answer.retry_after is not None and not _is_success(answer.status):
-        pause = answer.retry_after
-    elif answer.status in {429, 502, 504}:
+    if response.retry_after is not None and not _is_success(response.status):
+        pause = response.retry_after
+    elif response.status in {429, 502, 504}:
         pause = THROTTLE_DELAY
-    return answer.status, "", pause
+    return response.status, "", pause

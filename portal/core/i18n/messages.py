@@ -7,6 +7,7 @@ the reader's language. They therefore return a `LazyMessage`, which the output l
 from __future__ import annotations
 
 import gettext
+import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache, reduce
@@ -15,7 +16,6 @@ from types import MappingProxyType
 from typing import Any
 
 from portal.core.i18n.numbers import format_parameter
-from portal.core.i18n.renamed import get_current_forms
 from portal.core.paths import PACKAGE_DIR
 
 TRANSLATIONS = PACKAGE_DIR / "translations"
@@ -153,3 +153,23 @@ def msg_plural(singular: str, plural: str, n: int, /, **params: object) -> LazyM
 def join_messages(messages: Iterable[LazyMessage]) -> LazyMessage:
     """Join one or more messages with semicolons."""
     return reduce(lambda first, second: msg("%(first)s; %(second)s", first=first, second=second), messages)
+
+
+@lru_cache(maxsize=1)
+def load_renamed_messages() -> Mapping[str, list[str]]:
+    """Return the current forms of each reworded message, by its released id.
+
+    Background tasks and import errors store message ids, which are English text.
+    ``translations/renamed.json`` maps each such id that has since been reworded to its current id, or to its
+    singular and plural. The current message must not need a parameter that the stored one lacks.
+    """
+    renamed: dict[str, list[str]] = json.loads((PACKAGE_DIR / "translations" / "renamed.json").read_bytes())
+    return renamed
+
+
+def get_current_forms(msgid: str, plural: str | None) -> tuple[str, str | None]:
+    """Return the current id and plural of a stored message."""
+    forms = load_renamed_messages().get(msgid)
+    if forms is None:
+        return msgid, plural
+    return forms[0], forms[1] if len(forms) > 1 else None

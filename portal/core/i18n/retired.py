@@ -1,4 +1,4 @@
-"""Messages that only stored errors still use (see `portal.core.i18n.renamed`).
+"""Messages that only stored errors still use (see `messages.load_renamed_messages`).
 
 They are declared here so that the catalogues keep their translations.
 """

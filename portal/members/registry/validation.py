@@ -15,7 +15,7 @@ from stdnum.jp import cn as corporate
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.normalization import to_katakana
+from portal.core.kana import to_katakana
 from portal.identity.people.email_addresses import get_email_error
 from portal.lib.pdf.text.sequences import remove_joiners
 from portal.members.names import OrderRule

@@ -11,6 +11,7 @@ import hashlib
 import json
 import os
 import tempfile
+import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from io import TextIOWrapper
@@ -18,7 +19,9 @@ from pathlib import Path
 from typing import Any, Final
 from zipfile import ZIP_DEFLATED, ZIP_STORED, BadZipFile, ZipFile
 
+from portal.core.digest import digest_bytes
 from portal.core.errors import PortalError
+from portal.core.files import sync_folder
 from portal.core.i18n.messages import msg
 
 BACKUP_FORMAT: Final = "rensho/backup/1"
@@ -51,7 +54,7 @@ class BackupWriter:
     def data(self, name: str, data: bytes) -> None:
         """Write an uncompressed part."""
         self._archive.writestr(name, data, ZIP_STORED)  # Most files are already compressed.
-        self.digests[name] = "sha256:" + hashlib.sha256(data).hexdigest()
+        self.digests[name] = digest_bytes(data)
 
 
 @contextmanager
@@ -75,11 +78,7 @@ def create_backup_archive(path: Path) -> Iterator[tuple[BackupWriter, dict[str, 
             file.flush()
             os.fsync(file.fileno())
         temp_path.replace(path)
-        folder_fd = os.open(path.parent, os.O_RDONLY)
-        try:
-            os.fsync(folder_fd)
-        finally:
-            os.close(folder_fd)
+        sync_folder(path.parent)
     finally:
         temp_path.unlink(missing_ok=True)
 
@@ -143,10 +142,6 @@ def _hash_part(archive: ZipFile, name: str) -> str | None:
         with archive.open(name) as part:
             while data := part.read(_CHUNK_SIZE):
                 digest.update(data)
-    except (KeyError, BadZipFile, EOFError, OSError, ValueError):
+    except (KeyError, BadZipFile, EOFError, OSError, ValueError, zlib.error):
         return None
-    except Exception as error:  # zlib.error is not a subclass of any of the above.
-        if type(error).__module__ == "zlib":
-            return None
-        raise
     return "sha256:" + digest.hexdigest()

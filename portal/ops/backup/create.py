@@ -66,7 +66,7 @@ def create_backup(
             house.passing.digests()
         )
         # A temporary file may expire during the backup.
-        gone = frozenset(_write_files(writer, "passing", house.passing, temporary))
+        expired = frozenset(_write_files(writer, "passing", house.passing, temporary))
         if keys is not None:
             writer.data("keys", keys)
         salt = os.urandom(16)
@@ -85,7 +85,7 @@ def create_backup(
                 "fingerprint": key_encryption.fingerprint_secret(house.settings.secret_key, salt),
             },
         }
-    files = len(stored | required) - len(missing) + len(temporary - gone)
+    files = len(stored | required) - len(missing) + len(temporary - expired)
     return BackupSummary(entries, sum(rows.values()), files, missing)
 
 

@@ -65,7 +65,7 @@ def _encode_value(value: Any) -> Any:
         return value.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="microseconds") + "Z"
     if isinstance(value, date):
         return value.isoformat()
-    raise TypeError(f"a {type(value).__name__} cannot be in a backup")
+    raise TypeError(f"a {type(value).__name__} cannot be written to a backup")
 
 
 def list_nonempty_tables(database: Database) -> list[str]:
@@ -93,7 +93,7 @@ def begin_bulk_load(database: Database) -> Iterator[sa.Connection]:
                 for table, name, definition in keys:
                     connection.exec_driver_sql(f'ALTER TABLE {table} ADD CONSTRAINT "{name}" {definition}')
                 if database.is_sqlite and connection.exec_driver_sql("PRAGMA foreign_key_check").first():
-                    raise ValueError("rows refer to nothing")
+                    raise ValueError("the restored rows violate a foreign key")
         finally:
             if database.is_sqlite:
                 driver.execute("PRAGMA foreign_keys=ON")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -18,6 +17,7 @@ from portal.audit.recovery import list_former_logs
 from portal.audit.signed_note import NoteError, verify_checkpoint
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
+from portal.core.files import write_file_atomically
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.installation import Installation, open_installation
 from portal.letters.seal.signer import SealKeyError
@@ -75,12 +75,12 @@ def restore_backup(
 
 def require_empty_database() -> None:
     """Raise `PortalError` if the database contains any data."""
-    if full := dump.list_nonempty_tables(db.get_database()):
+    if tables := dump.list_nonempty_tables(db.get_database()):
         raise PortalError(
             msg(
                 "This installation already contains data (%(tables)s …). Restore to an empty folder "
                 "(RENSHO_DATA) or database (DATABASE_URL).",
-                tables=", ".join(full[:3]),
+                tables=", ".join(tables[:3]),
             )
         )
 
@@ -93,7 +93,7 @@ def load_backup(
     In the result, ``may_sweep`` is True if the file stores were empty. Pass it to `finish_restore`.
     """
     database = db.get_database()
-    others = ownership.has_files(house)
+    had_files = ownership.has_files(house)
     files = {store: list(_restore_files(house, backup, store)) for store in ("files", "passing")}
     _restore_tables(database, backup)
     problems = db.read(
@@ -113,7 +113,7 @@ def load_backup(
         letters=db.fetch(register_check.count_sealed_letters),
         files=sum(map(len, files.values())),
         missing=tuple(sorted(needed.union(backup.manifest["missing"]).difference(files["files"]))),
-        may_sweep=not others,
+        may_sweep=not had_files,
     )
 
 
@@ -188,7 +188,7 @@ def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | N
         (folder / seal_file).unlink(missing_ok=True)
     # Write the log key and then its checkpoint last, so that an interrupted restore can be retried.
     for name in sorted(keys, key=lambda file_name: (file_name == "checkpoint.last", file_name == "log.seed")):
-        _write_private_file(folder / Path(name).name, keys[name])
+        write_file_atomically(folder / Path(name).name, keys[name], 0o600, replace=True)
     try:
         installation = open_installation(replace(house.settings, secret_key=secret))
     except (NoteError, SealKeyError) as error:
@@ -204,16 +204,8 @@ def _read_text_if_exists(path: Path) -> str | None:
     return path.read_text(encoding="utf-8") if path.exists() else None
 
 
-def _write_private_file(path: Path, data: bytes) -> None:
-    path.unlink(missing_ok=True)
-    with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
-        file.write(data)
-        file.flush()
-        os.fsync(file.fileno())
-
-
 def _reject_outdated_backup(
-    house: Installation, manifest: Mapping[str, Any], newest: str | None, beside: Iterable[str] = ()
+    house: Installation, manifest: Mapping[str, Any], newest: str | None, beside: Iterable[str]
 ) -> None:
     """Raise `log.LogInconsistentError` before restoring, if the backup predates a signed checkpoint."""
     key = house.log_key

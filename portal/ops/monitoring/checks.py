@@ -5,9 +5,10 @@ Quick checks only read a few rows. Full checks write a test file, make connectio
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
-from dataclasses import replace
-from datetime import timedelta
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from enum import StrEnum
 from typing import Final
 
 from sqlalchemy.orm import Session
@@ -15,9 +16,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import integrity, log
 from portal.audit.public_log import list_public_entries
+from portal.config import Settings
 from portal.core.actor import Actor
 from portal.core.extras import READINGS
-from portal.core.i18n.messages import msg, msg_plural
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual_message
 from portal.jobs import queue
 from portal.letters.installation import Installation
 from portal.letters.seal import trial
@@ -25,16 +27,36 @@ from portal.letters.seal.signer import REVOKED, SELF_MADE_NOTICE
 from portal.letters.verification import service as verification
 from portal.notifications import delivery, diagnostics
 from portal.notifications.queue_status import get_queue_status
-from portal.ops.backup import file_refs
+from portal.ops.backup import file_refs, schedule
 from portal.ops.monitoring import health
-from portal.ops.monitoring.backup_checks import check_backups
-from portal.ops.monitoring.findings import Finding, Level
+from portal.ops.status import records
+from portal.ops.status.records import Operation, Record
 from portal.rehearsal.demo import check_demo_accounts
 
 MAX_WORKER_DELAY: Final = timedelta(minutes=15)
 """How long work may wait before the worker is presumed to have stopped."""
 _FULL_HEALTH_CHECKS: Final = frozenset({"files", "log"})
 """The first writes a file. The second needs a transaction of its own, which a GET request does not have."""
+
+
+class Level(StrEnum):
+    """The severity of a finding, most severe first. Only an error makes ``rensho doctor`` fail."""
+
+    error = "error"
+    warning = "warning"
+    passed = "passed"
+
+
+@dataclass(frozen=True)
+class Finding:
+    """The result of a check."""
+
+    level: Level
+    message: LazyMessage
+
+    @classmethod
+    def from_result(cls, is_ok: bool, message: LazyMessage) -> Finding:
+        return cls(Level.passed if is_ok else Level.error, message)
 
 
 def run_quick_checks(installation: Installation, act: Actor, *, show_errors: bool) -> Iterator[Finding]:
@@ -137,3 +159,90 @@ def _verify_log(session: Session, _act: Actor, installation: Installation) -> li
     if checked.is_intact:
         return [Finding(Level.passed, msg("The log is intact (%(n)s entries).", n=log.get_log_size(session)))]
     return [Finding(Level.error, problem) for problem in checked.problems]
+
+
+# --- Backups ---
+
+GRACE_PERIOD: Final = timedelta(hours=6)
+"""How long after its scheduled time a backup is overdue."""
+MAX_MANUAL_AGE: Final = timedelta(days=7)
+"""The age of the last backup that causes a warning if backups are not scheduled."""
+
+
+def check_backups(settings: Settings, act: Actor) -> Iterator[Finding]:
+    """Report failed, overdue and missing backups, and those that could not replace a lost disk.
+
+    Only the recorded results are read, because the worker alone may have access to the folder.
+    """
+    stored = db.read(records.get_records, act)
+    last = schedule.find_last_backup(stored)
+    if settings.backup_dir is not None:
+        yield from _check_schedule(settings, stored, act)
+        if last is None:
+            yield Finding(Level.warning, msg("No backup has been created yet."))
+    elif last is None or act.at - last.at > MAX_MANUAL_AGE:
+        yield Finding(
+            Level.warning,
+            msg("No backup was created in the last week. Set RENSHO_BACKUP_DIR to back up every night."),
+        )
+    if last is not None:
+        yield Finding(Level.passed, msg("The last backup was created at %(at)s.", at=_format_time(last.at)))
+    if _lacks_keys(settings, last):
+        yield Finding(
+            Level.warning,
+            msg(
+                "Backups do not include the keys, so they are not enough to recover from a lost disk. Set "
+                "RENSHO_BACKUP_PASSPHRASE (--keys for a manual backup), or store a copy of the “keys” folder."
+            ),
+        )
+    if last is not None and last.details["missing"]:
+        yield Finding(
+            Level.error,
+            msg_plural(
+                "The last backup lacks %(n)s missing or damaged file. Keep the older backups.",
+                "The last backup lacks %(n)s missing or damaged files. Keep the older backups.",
+                last.details["missing"],
+            ),
+        )
+
+
+def _lacks_keys(settings: Settings, last: Record | None) -> bool:
+    if settings.backup_dir is not None:
+        return not settings.backup_passphrase
+    return last is not None and not last.details["has_keys"]
+
+
+def _check_schedule(settings: Settings, stored: Mapping[str, Record], act: Actor) -> Iterator[Finding]:
+    last, attempt = stored.get(Operation.scheduled_backup), stored.get(Operation.backup_attempt)
+    if attempt is not None and "error" in attempt.details:
+        reason = multilingual_message(attempt.details["error"])
+        yield Finding(
+            Level.error, msg("The scheduled backup failed and will be retried. %(reason)s", reason=reason)
+        )
+    elif _is_overdue(settings, last, attempt, act):
+        yield Finding(Level.error, msg("The scheduled backup is overdue. Check that the worker is running."))
+    if failure := stored.get(Operation.checkpoint_failure):
+        reason = multilingual_message(failure.details["error"])
+        yield Finding(
+            Level.error,
+            msg("The latest checkpoint could not be copied to the backup folder. %(reason)s", reason=reason),
+        )
+    if last is not None and last.details["shares_disk"]:
+        yield Finding(
+            Level.warning,
+            msg(
+                "The backup folder is on the same file system as the data. Use another disk, or copy the "
+                "backups to another machine."
+            ),
+        )
+
+
+def _is_overdue(settings: Settings, last: Record | None, attempt: Record | None, act: Actor) -> bool:
+    limit = act.at - GRACE_PERIOD
+    if last is None:  # The first backup is due as soon as a worker starts.
+        return attempt is not None and datetime.fromisoformat(attempt.details["since"]) < limit
+    return last.at < db.read(schedule.get_last_backup_time, replace(act, at=limit), settings=settings)
+
+
+def _format_time(at: datetime) -> str:
+    return f"{at:%Y-%m-%d %H:%M} UTC"

@@ -55,9 +55,8 @@ def parse_csp_reports(data: bytes, host: str, route: Callable[[str], str]) -> It
     except (ValueError, RecursionError):
         return
     for body in _iter_report_bodies(payload):
-        directive = _get_field(body, "effectiveDirective", "effective-directive", "violated-directive").split(
-            " "
-        )[0]
+        policy = _get_field(body, "effectiveDirective", "effective-directive", "violated-directive")
+        directive = policy.split(" ")[0]
         page, script = (
             _get_url_field(body, "documentURL", "document-uri"),
             _get_url_field(body, "sourceFile", "source-file"),
@@ -119,15 +118,15 @@ class CspLogThrottle:
 
     def __init__(self) -> None:
         self._since: datetime | None = None
-        self._told: set[CspViolation] = set()
+        self._logged: set[CspViolation] = set()
         self._lock = threading.Lock()
 
     def is_new(self, violation: CspViolation, at: datetime) -> bool:
         """Return True if *violation* should be logged at *at*, and record it as logged."""
         with self._lock:
             if self._since is None or at - self._since >= self.AGAIN:
-                self._since, self._told = at, set()
-            if violation in self._told or len(self._told) >= self.MOST:
+                self._since, self._logged = at, set()
+            if violation in self._logged or len(self._logged) >= self.MOST:
                 return False
-            self._told.add(violation)
+            self._logged.add(violation)
             return True

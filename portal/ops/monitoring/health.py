@@ -81,7 +81,7 @@ def _check_migrations(_house: Installation, _act: Actor) -> LazyMessage | None:
 
 def _check_file_store(house: Installation, _act: Actor) -> LazyMessage | None:
     """Store, read back and delete a file with unique content."""
-    data = f"rensho: can this be kept? {new_id()}\n".encode()
+    data = f"Rensho storage check {new_id()}\n".encode()
     digest = house.files.put(data)
     try:
         stored = house.files.get(digest)
@@ -107,11 +107,11 @@ def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
 def _check_clock(_house: Installation, act: Actor) -> LazyMessage | None:
     """Compare this machine's clock with the database server's, if any, and with the latest log entry."""
 
-    def times(session: Session, act: Actor) -> tuple[datetime | None, datetime | None]:
+    def read_times(session: Session, act: Actor) -> tuple[datetime | None, datetime | None]:
         last = list_public_entries(session, act, limit=1)
         return db.get_server_time(session), last[0].at if last else None
 
-    database_time, last = db.read(times, act)
+    database_time, last = db.read(read_times, act)
     if database_time is not None and abs(database_time - act.at) > MAX_CLOCK_SKEW:
         return msg("The server and database clocks differ by more than a minute.")
     if last is not None and last - act.at > MAX_CLOCK_SKEW:
@@ -148,39 +148,39 @@ class _CheckRun:
     """One run of all checks. It has its own thread, because an unreachable database may block forever."""
 
     def __init__(self, house: Installation) -> None:
-        self.begun = time.monotonic()
-        self.found: dict[str, bool] = {}
-        self.over = threading.Event()
-        threading.Thread(target=self._ask, args=(house,), name="readiness", daemon=True).start()
+        self._started = time.monotonic()
+        self.results: dict[str, bool] = {}
+        self.finished = threading.Event()
+        threading.Thread(target=self._run, args=(house,), name="readiness", daemon=True).start()
 
-    def _ask(self, house: Installation) -> None:
+    def _run(self, house: Installation) -> None:
         try:
             for result in run_health_checks(house, datetime.now(UTC)):
-                self.found[result.name] = result.good
+                self.results[result.name] = result.good
         finally:
-            self.over.set()
+            self.finished.set()
 
     @property
     def age(self) -> float:
-        return time.monotonic() - self.begun
+        return time.monotonic() - self._started
 
 
 class ReadinessProbe:
     """Reports whether this process is ready, with a timeout and a result cache."""
 
     def __init__(self, house: Installation) -> None:
-        self._house = house
+        self._installation = house
         self._lock = threading.Lock()
-        self._round: _CheckRun | None = None
+        self._last_run: _CheckRun | None = None
 
     def answer(self) -> Mapping[str, bool]:
         """Return each check's result by name, within `READINESS_TIMEOUT`. An unfinished check fails."""
         with self._lock:
-            last = self._round
+            last = self._last_run
             if last is None or last.age > (
-                READINESS_CACHE_SECONDS if last.over.is_set() else ABANDON_AFTER_SECONDS
+                READINESS_CACHE_SECONDS if last.finished.is_set() else ABANDON_AFTER_SECONDS
             ):
-                last = self._round = _CheckRun(self._house)
-        last.over.wait(max(0.0, READINESS_TIMEOUT - last.age))
-        results = dict(last.found)
+                last = self._last_run = _CheckRun(self._installation)
+        last.finished.wait(max(0.0, READINESS_TIMEOUT - last.age))
+        results = dict(last.results)
         return {check.name: results.get(check.name, False) for check in HEALTH_CHECKS}

@@ -114,7 +114,6 @@ def configure_logging(settings: Settings) -> None:
     handler.setFormatter(formatter)
     logging.getLogger().handlers[:] = [handler]
     logging.getLogger("portal").setLevel(logging.WARNING if settings.log == "warnings" else logging.INFO)
-    for gunicorn_handler in logging.getLogger(
-        "gunicorn.error"
-    ).handlers:  # Gunicorn logs bad requests with their address.
+    # Gunicorn logs bad requests with their IP address.
+    for gunicorn_handler in logging.getLogger("gunicorn.error").handlers:
         gunicorn_handler.setFormatter(formatter)

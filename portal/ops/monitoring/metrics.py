@@ -38,7 +38,7 @@ class MetricsRecorder:
     """The metrics of this process, stored in *folder*, which all processes on the machine share."""
 
     def __init__(self, folder: Path) -> None:
-        self._in_use = _lock_metrics_dir(folder)
+        self._lock_file = _lock_metrics_dir(folder)
         self._folder = folder
         os.environ["PROMETHEUS_MULTIPROC_DIR"] = str(folder)  # Read by prometheus_client.
         values.ValueClass = values.MultiProcessValue()  # type: ignore[no-untyped-call]  # prometheus_client does not annotate this
@@ -90,7 +90,7 @@ def _lock_metrics_dir(folder: Path) -> Any:
     """
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
     if folder.is_symlink() or folder.stat().st_uid != os.getuid():
-        raise PermissionError(f"{folder} belongs to somebody else")
+        raise PermissionError(f"{folder} belongs to another user")
     lock_file = (folder / "in-use").open("w")
     try:
         fcntl.flock(lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -35,11 +35,11 @@ class RequestLogMiddleware:
         self, app: WSGIApplication, *, trusts: bool, measures: MetricsRecorder | None = None
     ) -> None:
         self._app = app
-        self._trusts = trusts
-        self._measures = measures
+        self._trusts_header = trusts
+        self._metrics = measures
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
-        request_id = self._given(environ) or new_id()
+        request_id = self._get_trusted_id(environ) or new_id()
         environ[REQUEST_ID_KEY] = request_id
         status = ["500"]
 
@@ -52,17 +52,17 @@ class RequestLogMiddleware:
             try:
                 return self._app(environ, start)
             finally:
-                self._tell(environ, int(status[0]), time.perf_counter() - started)
+                self._record(environ, int(status[0]), time.perf_counter() - started)
 
-    def _given(self, environ: WSGIEnvironment) -> str | None:
+    def _get_trusted_id(self, environ: WSGIEnvironment) -> str | None:
         text = environ.get("HTTP_X_REQUEST_ID", "")
-        return text.replace("-", "").lower() if self._trusts and _UUID.fullmatch(text) else None
+        return text.replace("-", "").lower() if self._trusts_header and _UUID.fullmatch(text) else None
 
-    def _tell(self, environ: WSGIEnvironment, status: int, seconds: float) -> None:
+    def _record(self, environ: WSGIEnvironment, status: int, seconds: float) -> None:
         """Log and count the request. *seconds* is the time until the response started."""
         method, route = get_method_label(environ), get_route_label(environ)
-        if self._measures is not None:
-            self._measures.request(method, route, status, seconds)
+        if self._metrics is not None:
+            self._metrics.request(method, route, status, seconds)
         facts = {
             "event": "request",
             "method": method,

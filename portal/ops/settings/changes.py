@@ -66,8 +66,8 @@ def save_server(
         if name not in before:
             problems.append(FieldError(secret_fields[name], msg("This field is required.")))
         elif not is_same_account:
-            again = msg("Enter this again, because you changed the server or account.")
-            problems.append(FieldError(secret_fields[name], again))
+            message = msg("Enter this again, because you changed the server or account.")
+            problems.append(FieldError(secret_fields[name], message))
         else:
             merged[name] = before[name]
     if problems:

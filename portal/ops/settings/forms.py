@@ -198,11 +198,10 @@ class TimestampForm(ServerForm):
     def validate_url(self, field: Field) -> None:
         try:
             parts = urlsplit(field.data)
-            has_credentials = "@" in field.data
             is_valid = is_http_url(field.data) and parts.port != 0 and len(field.data.split()) == 1
         except ValueError:
-            has_credentials, is_valid = "@" in field.data, False
-        if has_credentials:
+            is_valid = False
+        if "@" in field.data:
             field.data = ""  # Do not show the password again.
             raise ValidationError(_l("Enter the username and password in their own fields, not in the URL."))
         if not is_valid:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -23,13 +24,10 @@ from portal.ops.settings.service import is_overridden
 from portal.ops.settings.store import Section
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
-from portal.web.form_errors import collect_form_errors
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("settings", __name__)
-
-Problems = tuple[FieldError, ...]
 
 
 # --- Email ---
@@ -53,14 +51,15 @@ def test_email() -> ResponseReturnValue:
         send_test_email(settings, address, current_language())
         return msg("Test email sent to %(email)s.", email=address)
 
-    return _run_test(MailForm, Section.mail, send, _render_email, "settings.email")
+    form = _load_form(MailForm, Section.mail, is_submitted=False)
+    return _run_test(form, send, _render_email, "settings.email")
 
 
 def _can_send(settings: Settings) -> bool:
     return settings.mail != "inbox" and not (settings.demo or settings.rehearsal)
 
 
-def _render_email(form: SettingsForm, problems: Problems) -> str:
+def _render_email(form: SettingsForm) -> str:
     settings = current_installation().current().settings
     server = urlsplit(settings.mail).hostname
     can_test = bool(server) and _can_send(settings)
@@ -68,7 +67,6 @@ def _render_email(form: SettingsForm, problems: Problems) -> str:
     return _render(
         "email",
         form,
-        problems,
         server=server,
         sender=settings.mail_from,
         can_test=can_test,
@@ -106,13 +104,12 @@ def remove_seal() -> ResponseReturnValue:
     return _handle_removal(Section.seal, msg("The self-made seal is now in use."), "settings.seal")
 
 
-def _render_seal(form: SettingsForm, problems: Problems) -> str:
+def _render_seal(form: SettingsForm) -> str:
     installation, now = current_installation(), current_actor().at
     sealer = installation.current().sealer
     return _render(
         "seal",
         form,
-        problems,
         sealer=sealer,
         issuer=seals.get_issuer(sealer),
         seal_problem=sealer.problem(now),
@@ -142,7 +139,8 @@ def test_timestamps() -> ResponseReturnValue:
         check_authority(settings)
         return msg("A valid time stamp was received.")
 
-    return _run_test(TimestampForm, Section.timestamps, check, _render_timestamps, "settings.timestamps")
+    form = _load_form(TimestampForm, Section.timestamps, is_submitted=False)
+    return _run_test(form, check, _render_timestamps, "settings.timestamps")
 
 
 @route(bp, "/settings/timestamps/remove", PERMISSION, methods=["GET", "POST"])
@@ -151,10 +149,10 @@ def remove_timestamps() -> ResponseReturnValue:
     return _handle_removal(Section.timestamps, msg("Time stamps turned off."), "settings.timestamps")
 
 
-def _render_timestamps(form: SettingsForm, problems: Problems) -> str:
+def _render_timestamps(form: SettingsForm) -> str:
     # Only the hosts: the rest of a URL from the environment may contain a secret.
     hosts = [urlsplit(url).hostname for url in current_installation().current().settings.tsa_urls]
-    return _render("timestamps", form, problems, hosts=hosts)
+    return _render("timestamps", form, hosts=hosts)
 
 
 # --- Shared ---
@@ -190,46 +188,38 @@ def _handle_removal(section: Section, confirmation: LazyMessage, endpoint: str) 
         )
         return confirmation
 
-    return _handle_form(form, remove, lambda _form, problems: _render("remove", form, problems), endpoint)
+    return _handle_form(form, remove, partial(_render, "remove"), endpoint)
 
 
 def _handle_form(
-    form: SettingsForm,
-    save: Callable[[], LazyMessage],
-    render: Callable[[SettingsForm, Problems], str],
-    endpoint: str,
+    form: SettingsForm, save: Callable[[], LazyMessage], render: Callable[[SettingsForm], str], endpoint: str
 ) -> ResponseReturnValue:
     """Show *form*. If it was submitted and is valid, call *save* and redirect to *endpoint*."""
-    if request.method != "POST":
-        return render(form, ())
-    changes.require_editable(
-        current_actor(), current_installation().settings, form.section, needs_proof=False
-    )
-    problems: Problems = ()
-    if form.validate():
-        try:
-            return flash_and_redirect(save(), endpoint)
-        except PortalError as error:
-            problems = collect_form_errors(form, error)
-    return render(form, problems), 422
+    if request.method == "POST":
+        changes.require_editable(
+            current_actor(), current_installation().settings, form.section, needs_proof=False
+        )
+        if form.validate():
+            with form.catch_errors(PortalError):
+                return flash_and_redirect(save(), endpoint)
+    return render(form), form.status_code
 
 
 def _run_test(
-    form_class: type[ServerForm],
-    section: Section,
+    form: ServerForm,
     test: Callable[[Settings], LazyMessage],
-    render: Callable[[SettingsForm, Problems], str],
+    render: Callable[[SettingsForm], str],
     endpoint: str,
 ) -> ResponseReturnValue:
-    _count_test(section)
+    """Call *test* with the saved settings and redirect to *endpoint*, or show its error above *form*."""
+    _count_test(form.section)
     installation = current_installation().current()
-    try:
-        if problem := installation.unreadable_settings.get(section):
-            raise Conflict(problem)
-        return flash_and_redirect(test(installation.settings), endpoint)
-    except PortalError as error:
-        form = _load_form(form_class, section, is_submitted=False)
-        return render(form, collect_form_errors(form, error)), 422
+    if problem := installation.unreadable_settings.get(form.section):
+        form.problems = (FieldError("", problem),)
+    else:
+        with form.catch_errors(PortalError):
+            return flash_and_redirect(test(installation.settings), endpoint)
+    return render(form), form.status_code
 
 
 def _count_test(section: Section) -> None:
@@ -237,12 +227,12 @@ def _count_test(section: Section) -> None:
         db.run(changes.count_test, current_actor(), section=section)
 
 
-def _render(name: str, form: SettingsForm, problems: Problems, **context: Any) -> str:
+def _render(name: str, form: SettingsForm, **context: Any) -> str:
     installation = current_installation()
     return render_template(
         f"settings/{name}.html",
         form=form,
-        problems=problems,
+        problems=form.problems,
         is_fixed=is_overridden(installation.settings, form.section),
         unreadable=installation.current().unreadable_settings.get(form.section),
         **context,

@@ -17,7 +17,7 @@ from portal.letters.installation import Installation
 from portal.notifications.queue_status import QueueStatus, get_queue_status
 from portal.ops.backup.schedule import find_last_backup
 from portal.ops.monitoring import checks
-from portal.ops.monitoring.findings import Finding, Level
+from portal.ops.monitoring.checks import Finding, Level
 from portal.ops.status import records
 from portal.ops.status.records import Operation, Record
 from portal.tasks import service as tasks

@@ -11,7 +11,7 @@ from flask.typing import ResponseReturnValue
 from portal import __version__, db
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.ops.monitoring.findings import Level
+from portal.ops.monitoring.checks import Level
 from portal.ops.status import service
 from portal.web.access import route
 from portal.web.context import current_actor

@@ -36,8 +36,6 @@ class Shortcut:
         return get_fixed_url(self.endpoint) if self.endpoint else ""
 
 
-_MAIN_BUTTON: Final = "main .btn:not(.btn-secondary, .btn-danger)"
-
 SHORTCUTS: Final[Sequence[Shortcut]] = (
     Shortcut(("?",), msg("Show this list"), target="#keys"),
     Shortcut(("/",), msg("Search"), target="#find", permission=Permission.search_use),

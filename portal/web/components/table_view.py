@@ -68,9 +68,9 @@ class TableListing:
     @property
     def headers(self) -> Sequence[ColumnHeader]:
         """The headers of all columns, in order."""
-        return [self._head(column) for column in self.spec.columns]
+        return [self._build_header(column) for column in self.spec.columns]
 
-    def _head(self, column: tables.TableColumn) -> ColumnHeader:
+    def _build_header(self, column: tables.TableColumn) -> ColumnHeader:
         if not column.sorts:
             return ColumnHeader(column.label, column.numeric, None, None)
         aria = None

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import UTC, date, datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -28,6 +28,7 @@ from portal.core.i18n.salutations import (
     is_right_to_left,
     order_names_for_language,
 )
+from portal.core.normalization import SearchTerms, find_match_spans
 from portal.web.context import current_language, get_signed_in_user
 from portal.web.hooks import get_hooks
 
@@ -176,6 +177,22 @@ def get_localized_language_name(tag: str) -> str:
     return name[:1].upper() + name[1:]
 
 
+def highlight_matches(text: str, words: SearchTerms) -> Markup:
+    """Escape *text* and wrap the matches of *words* in ``<mark>`` tags."""
+    html, end = Markup(""), 0
+    for start, stop in find_match_spans(text, words):
+        html += escape(text[end:start]) + Markup("<mark>{}</mark>").format(text[start:stop])
+        end = stop
+    return html + escape(text[end:])
+
+
+def highlight_company_name(
+    names: Mapping[str, str] | None, words: SearchTerms, *, line: Callable[..., Markup]
+) -> Markup:
+    """Format a company's names with the filter *line*, highlighting the matches of *words*."""
+    return line(names, write=lambda text: highlight_matches(text, words))
+
+
 # --- Dates and times ---
 
 
@@ -205,8 +222,8 @@ def format_time_element(
 
 
 @lru_cache(maxsize=4_096)
-def _render_time_element(instant: datetime, own: DateStyle, *, weekday: bool) -> Markup:
-    text, zone_name = format_instant(instant, own, weekday=weekday)
+def _render_time_element(instant: datetime, style: DateStyle, *, weekday: bool) -> Markup:
+    text, zone_name = format_instant(instant, style, weekday=weekday)
     return Markup('<time datetime="{}">{} <span class="zone">{}</span></time>').format(
         instant.isoformat(timespec="seconds").replace("+00:00", "Z"), text, zone_name
     )
@@ -272,6 +289,8 @@ FILTERS: Final = {
     "lead_in": format_lead_in,
     "together": join_localized,
     "company": format_company_name,
+    "marked": highlight_matches,
+    "company_marked": partial(highlight_company_name, line=format_company_name),
     "person": format_person_name,
     "to_person": format_person_salutation,
     "to_company": format_company_salutation,

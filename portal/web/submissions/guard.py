@@ -16,21 +16,21 @@ from contextlib import ExitStack
 from datetime import UTC, datetime
 from typing import Final, TypeVar
 
-from flask import Flask, Response, current_app, flash, g, make_response, redirect, request
+from flask import Flask, Response, current_app, g, make_response, redirect, request
 from sqlalchemy.exc import SQLAlchemyError
 from werkzeug.datastructures import FileStorage
 from werkzeug.wrappers import Response as BaseResponse
 
 from portal import db
 from portal.core.digest import digest_of
-from portal.core.errors import DatabaseBusyError, DatabaseUnreachableError
+from portal.core.errors import DatabaseBusyError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import SELF_SERVICE_PERMISSIONS
 from portal.web.access import PUBLIC, get_endpoint_access
-from portal.web.context import SAFE_METHODS, current_actor, current_language, get_signed_in_user
+from portal.web.context import SAFE_METHODS, current_actor, get_signed_in_user
 from portal.web.forms import FORM_ID_FIELD
-from portal.web.responses import handle_portal_error
+from portal.web.responses import flash_message, handle_portal_error
 from portal.web.submissions import service
 from portal.web.submissions.service import RepeatedSubmissionError, Submission
 
@@ -111,8 +111,7 @@ def _replay(submission: Submission) -> BaseResponse:
         return redirect(request.full_path.rstrip("?"), 307)
     if not location:
         return make_response(handle_portal_error(RepeatedSubmissionError()))
-    message = msg("This form has already been submitted.")
-    flash(message.render(current_language()), "done")
+    flash_message(msg("This form has already been submitted."))
     return redirect(location, 303)
 
 
@@ -133,7 +132,7 @@ def _store_result(submission: Submission, location: str | None) -> None:
         with db.transaction() as session:
             submission.finish(session, location)
             service.delete_expired_submissions(session, datetime.now(UTC))
-    except (DatabaseBusyError, DatabaseUnreachableError, SQLAlchemyError) as error:
+    except (DatabaseBusyError, SQLAlchemyError) as error:
         # The use case has committed, so its response must still be sent.
         log.warning("Could not store a form's result page: %s", type(error).__name__)
 

@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 from portal.core.extras import READINGS
-from portal.core.normalization import to_katakana
+from portal.core.kana import to_katakana
 
 if TYPE_CHECKING:
     from sudachipy import Dictionary

@@ -4,8 +4,7 @@ import re
 
 from babel.messages.pofile import read_po
 
-from portal.core.i18n.messages import message_from_json
-from portal.core.i18n.renamed import load_renamed_messages
+from portal.core.i18n.messages import load_renamed_messages, message_from_json
 from portal.core.i18n.retired import RETIRED_MESSAGES
 from tools import translations
 

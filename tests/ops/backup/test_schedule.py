@@ -18,8 +18,7 @@ from portal.members import service as members
 from portal.ops import jobs
 from portal.ops.backup import checkpoint_copy, schedule
 from portal.ops.backup.archive import open_backup_archive
-from portal.ops.monitoring.backup_checks import check_backups
-from portal.ops.monitoring.findings import Level
+from portal.ops.monitoring.checks import Level, check_backups
 from portal.worker import make_workers
 from tests.letters.world import open_test_installation
 from tests.ops.backup.conftest import stamp_head_revision

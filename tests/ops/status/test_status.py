@@ -21,7 +21,7 @@ from portal.lib.storage.store import FileStore
 from portal.members import service as members
 from portal.notifications import delivery, outbox
 from portal.ops.monitoring import checks
-from portal.ops.monitoring.findings import Level
+from portal.ops.monitoring.checks import Level
 from portal.ops.settings import store
 from portal.ops.status import service
 from tests.application.html_checks import page, text_of
