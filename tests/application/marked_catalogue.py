@@ -35,6 +35,8 @@ from portal.web.layout import LANGUAGE_NAMES
 OPEN, CLOSE = "〖", "〗"
 TEXT_ATTRIBUTES = ("title", "alt", "placeholder", "aria-label", "aria-description", "aria-roledescription")
 UNTRANSLATED_TAGS = {"script", "style", "code", "pre", "time", "textarea", "kbd", "samp"}
+EXCERPT_TAGS = {"q", "blockquote", "del", "ins", "em"}
+"""Elements whose text may be a fragment of the data: a quotation, part of a redline, or words in italics."""
 SAME_EVERYWHERE = (
     *("予行 / REHEARSAL", "SHA-256", "PDF", "CSV", "JSON", "XLSX", "TDMRep", "LEI", "eシール", "POST", "GET"),
     *("JST", "UTC", "Microsoft Entra ID", "Google Workspace", "Okta", "Keycloak", "SQLite", "PostgreSQL"),
@@ -46,6 +48,7 @@ _MACHINE_TEXT = re.compile(
     r"https?://\S+|[\w.+-]+@[\w.-]+|(?:sha256:)?[0-9a-f]{8,64}…?|[A-Z]{2,6}-(?:R-)?\d{4}-\d{4}"
     r"|[\w.-]+:\d+/[\w/]*|[A-Za-z0-9+/]{40,}=*"  # A log origin, a key.
     r"|(?-i:\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b)|\d+月\d+日"  # A date in a chart.
+    r"|(?-i:\b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun), \d)"  # A date in an email, which has no <time> element.
     r"|[\w-]*\.(?:pdf|json|csv|xlsx|png|mp4|txt|eml|toml|bin)|\b[\w.-]+\.example\b|(?<![\w/])/[\w/<>.{}-]+",
     re.IGNORECASE,
 )
@@ -111,6 +114,7 @@ class Corpus:
         self._known = frozenset(values)
         self._words = sorted((text for text in values if len(text) > 1), key=len, reverse=True)
         self._joined = "\n".join(self._words)
+        self._folded = unicodedata.normalize("NFKC", self._joined)  # As in quoted mentions of a member.
 
         self._cache: dict[str, str] = {}
 
@@ -122,6 +126,15 @@ class Corpus:
         if text not in self._cache:
             self._cache[text] = self._without_data(text)
         return self._cache[text]
+
+    def has_excerpt(self, text: str) -> bool:
+        """Return True if *text*, without an ellipsis at either end, is part of the data.
+
+        It may also join a stored value to such a part: a proposal stores only the characters that it changes,
+        and a redline extends them to whole words.
+        """
+        parts = (_normalize(part).strip("… ") for part in (text, self.rest(text)))
+        return any(unicodedata.normalize("NFKC", part) in self._folded for part in parts)
 
     def _without_data(self, text: str) -> str:
         if " › " in text:  # A passage's title: the section's heading and the paragraph's opening words.
@@ -180,8 +193,7 @@ def find_untranslated(root: Element, corpus: Corpus) -> list[str]:
     """Return a page's visible or accessible texts that are neither translated nor data."""
     untranslated, depth, own = [], 0, root.get("lang", "")
 
-    def walk(element: Element, is_exempt: bool) -> Iterator[str]:
-        nonlocal depth
+    def walk(element: Element, is_exempt: bool, is_excerpt: bool) -> Iterator[str]:
         if not isinstance(element.tag, str):
             return
         is_exempt = is_exempt or element.tag in UNTRANSLATED_TAGS or element.get("lang", own) != own
@@ -192,16 +204,19 @@ def find_untranslated(root: Element, corpus: Corpus) -> list[str]:
         if element.tag == "input" and element.get("type") in {"submit", "button", "reset"}:
             attributes.append(element.get("value", ""))
         yield from (outside_marks(text)[0] for text in attributes if not is_exempt)
-        outside, depth = outside_marks(element.text or "", depth)
-        if not is_exempt:
-            yield outside
-        for child in element:
-            yield from walk(child, is_exempt)
-            outside, depth = outside_marks(child.tail or "", depth)
-            if not is_exempt:
-                yield outside
+        is_excerpt = is_excerpt or element.tag in EXCERPT_TAGS
 
-    for text in walk(root, is_exempt=False):
+        def unmarked(text: str | None) -> list[str]:
+            nonlocal depth
+            outside, depth = outside_marks(text or "", depth)
+            return [] if is_exempt or (is_excerpt and corpus.has_excerpt(outside)) else [outside]
+
+        yield from unmarked(element.text)
+        for child in element:
+            yield from walk(child, is_exempt, is_excerpt)
+            yield from unmarked(child.tail)
+
+    for text in walk(root, is_exempt=False, is_excerpt=False):
         rest = corpus.rest(text)
         if rest:
             untranslated.append(rest.strip())

@@ -385,6 +385,9 @@ def test_a_member_signs_off_in_japanese(browser: Browser, tmp_path: Path):
 
 def sign_in_in_japanese(shota: Person) -> None:
     shota.signs_in()
+    with shota.page.expect_navigation():  # The demo has two letters.
+        letter = shota.page.locator("section.panel").filter(has_text="Fable Video 2")
+        letter.get_by_role("link", name=in_japanese("View your tasks")).click()
     shota.sees("Your company’s tasks")
     assert "銀河ほたる動画株式会社" in shota.page.locator("header").inner_text()
 
@@ -398,7 +401,7 @@ def view_works_in_japanese(shota: Person) -> None:
 def sign_letter_in_japanese(shota: Person) -> None:
     shota.clicks("Letter")
     shota.clicks("Mark as read")
-    shota.clicks("Letters")
+    shota.clicks("Your tasks")
     shota.clicks("Review and sign")
     shota.sees("銀河ほたる動画株式会社", "Review and sign")
     shota.chooses("Name us to the recipients only")
