@@ -88,7 +88,7 @@ _FUNCTIONS_WITHOUT_TEXT: Final = {"url_for", "asset", "may", "namespace", "csrf_
 _IDENTIFIER: Final = re.compile(r"[a-z0-9_.:#/%\[\]{}=,+-]*")
 _KNOWN_CODES: Final = {"light dark", "{#facts}", "sha256:"}
 _TEXT_PARAMETERS: Final = {
-    "title", "eyebrow", "asked", "label", "hint", "caption", "text", "term", "terms", "pairs", "idle",
+    "title", "eyebrow", "intro", "label", "hint", "caption", "text", "term", "terms", "pairs", "idle",
     "empty", "summary", "alt", "description", "heading",
 }  # fmt: skip
 

@@ -83,7 +83,7 @@ def tokens_() -> ResponseReturnValue:
     return render_template(
         "api/tokens.html",
         form=TokenForm(formdata=None).bind_to("new") if created else form,
-        made=created,
+        created=created,
         problems=form.problems,
         tokens=db.read(tokens.list_tokens, current_actor()),
         revoke=RevokeTokenForm(formdata=None).bind_to,
@@ -120,7 +120,7 @@ def webhooks_() -> ResponseReturnValue:
     return render_template(
         "api/webhooks.html",
         form=WebhookForm(formdata=None).bind_to("new") if secret else form,
-        made=secret,
+        new_secret=secret,
         problems=form.problems,
         endpoints=db.read(webhooks.list_endpoints, current_actor()),
         disable=DisableWebhookForm(formdata=None).bind_to,
@@ -145,7 +145,7 @@ def webhook(endpoint_id: str) -> ResponseReturnValue:
     return render_template(
         "api/webhook.html",
         form=form,
-        made=secret,
+        new_secret=secret,
         problems=form.problems,
         endpoint=db.read(webhooks.get_endpoint, act, endpoint_id=endpoint_id),
         calls=db.read(

@@ -71,7 +71,7 @@ def index() -> ResponseReturnValue:
         checkpoint=checkpoint,
         key=current_log_key(),
         page=PAGE_SIZE,
-        whole=current_actor().may(Permission.log_read),
+        can_read_all=current_actor().may(Permission.log_read),
         attested=db.read(attestation.list_latest_attestations, _public_reader()),
     )
 

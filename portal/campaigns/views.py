@@ -115,7 +115,7 @@ def show(campaign_id: str) -> ResponseReturnValue:
         form=InvitationResponseForm(),
         leave_form=LeaveForm(),
         stages=STAGE_LABELS,
-        words=PARTICIPATION_LABELS,
+        state_labels=PARTICIPATION_LABELS,
         order=member_names.describe_order_rule(campaign.order_rule),
     )
 
@@ -135,7 +135,7 @@ def _render_stage_history(campaign_id: str, form: StageForm) -> str:
     ]
     history = db.read(service.list_stage_history, act, campaign_id=campaign_id)
     return render_template(
-        "campaigns/ladder.html", campaign=campaign, rungs=history, form=form, stages=STAGE_LABELS
+        "campaigns/ladder.html", campaign=campaign, history=history, form=form, stages=STAGE_LABELS
     )
 
 

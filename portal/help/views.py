@@ -62,7 +62,7 @@ def _list_guides() -> list[dict[str, Any]]:
 
 @bp.app_template_global()
 def glossary_word(id_: str) -> glossary.GlossaryEntry:
-    """Return a glossary entry in the page's language, for the ``ui.word`` macro."""
+    """Return a glossary entry in the page's language, for the ``ui.glossary_link`` macro."""
     return glossary.get_glossary_entry(id_, current_language())
 
 

@@ -175,7 +175,7 @@ def index() -> ResponseReturnValue:
             outbox.RESTORED: msg("Cancelled after a restore from backup"),
         },
         table=table.with_page(tables.TablePage(messages, page, pages, count)),
-        given_up=db.read(queue.count_dead_jobs, current_actor()),
+        failed_count=db.read(queue.count_dead_jobs, current_actor()),
         jobs=JOB_LABELS,
     )
 

@@ -56,7 +56,7 @@ def counts(errand: TaskView) -> LazyMessage | None:
 def index() -> ResponseReturnValue:
     """List the user's recent tasks."""
     return render_template(
-        "errands/index.html", errands=db.read(service.list_own_tasks, current_actor()), states=STATE_LABELS
+        "errands/index.html", tasks=db.read(service.list_own_tasks, current_actor()), states=STATE_LABELS
     )
 
 
@@ -67,10 +67,10 @@ def show(errand_id: str) -> ResponseReturnValue:
     task = db.read(service.get_task, act, errand_id=errand_id)
     return render_template(
         "errands/show.html",
-        errand=task,
+        task=task,
         states=STATE_LABELS,
         now=act.at,
-        kept=get_hooks().read_retention_period("files"),
+        retention=get_hooks().read_retention_period("files"),
     )
 
 

@@ -164,11 +164,11 @@ def _render_error(
     page = render_template(
         "error.html",
         status=status,
-        what=_get_error_heading(status, code).render(current_language()),
-        sentence=text,
+        heading=_get_error_heading(status, code).render(current_language()),
+        message=text,
         problems=problems,
         request_id=current_request_id(),
-        kept=capture_form(),
+        saved_form=capture_form(),
     )
     return page, status
 
@@ -186,9 +186,9 @@ def _render_fallback_page(heading: LazyMessage, sentence: LazyMessage) -> str:
         capture_form(),
     )
     return current_app.jinja_env.get_template("bare.html").render(
-        spoken=page_language,
+        page_language=page_language,
         heading=heading.render(page_language),
-        sentence=sentence.render(page_language),
+        message=sentence.render(page_language),
         you_typed=msg("Your input").render(page_language),
         unlabelled=msg("You typed").render(page_language),
         typed=form.filled_fields if form else (),

@@ -20,9 +20,9 @@ COMPONENT_TEMPLATES = (
     "signoffs/signing.html",
 )
 NOT_IN_STYLEGUIDE = {
-    "within": "part of the base template of campaign pages",
-    "todo_link": "a part of ui.also and ui.letters",
-    "tab": "a part of ui.within",
+    "letter_tabs": "part of the base template of campaign pages",
+    "todo_link": "a part of ui.todo_list and ui.letters",
+    "tab": "a part of ui.letter_tabs",
     "masthead": "holds the main heading of a public letter, and a page has only one",
     "hint_and_errors": "a part of ui.field",
     "keys": "part of the base template",

@@ -110,10 +110,10 @@ def index(campaign_id: str) -> ResponseReturnValue:
         view=view,
         act=current_actor(),
         tones=STATE_TONES,
-        words=STATE_LABELS,
+        state_labels=STATE_LABELS,
         assessments=forms.ASSESSMENT_LABELS,
         P=Permission,
-        sight_form=forms.MemberAccessForm(sight=view.sight.value),
+        access_form=forms.MemberAccessForm(sight=view.sight.value),
     )
 
 
@@ -383,10 +383,10 @@ def _render_inquiry_page(inquiry_id: str, form: forms.InquiryAnswerForm) -> Resp
         view=view,
         form=form,
         tones=STATE_TONES,
-        words=STATE_LABELS,
+        state_labels=STATE_LABELS,
         exhibits=db.read(service.get_inquiry_exhibits, current_actor(), inquiry_id=inquiry_id),
         member=db.fetch(members.roll_members, [view.member_id])[0],
-        handles=current_actor().may(Permission.inquiry_handle),
+        can_handle=current_actor().may(Permission.inquiry_handle),
     )
     return page, form.status_code
 

@@ -106,8 +106,8 @@ def mandate(campaign_id: str) -> ResponseReturnValue:
             campaign_id=campaign_id,
             form=form,
             since=since,
-            given=is_giving,
-            words=mandates.MANDATE_WORDING,
+            is_giving=is_giving,
+            wording=mandates.MANDATE_WORDING,
             problems=result.problems,
         ), result.status
     message = msg("Mandate granted.") if is_giving else msg("Mandate revoked.")
@@ -136,6 +136,6 @@ def opinion(campaign_id: str) -> ResponseReturnValue:
         campaign_id=campaign_id,
         form=form,
         gate=clearance,
-        words=mandates.MANDATE_WORDING,
+        wording=mandates.MANDATE_WORDING,
         problems=result.problems,
     ), result.status

@@ -175,7 +175,7 @@ def publication(issue_id: str) -> ResponseReturnValue:
             until=page.embargo,
             form=form,
             document=documents.build_press_statement(press.build_public_case(page)),
-            stands=page.sequel.stands,
+            is_in_force=page.sequel.stands,
             problems=result.problems,
         ), result.status
     return flash_and_redirect(msg("Embargo set."), ".publication", issue_id=issue_id)

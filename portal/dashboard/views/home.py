@@ -102,7 +102,7 @@ def campaign(campaign_id: str) -> ResponseReturnValue:
         steps=steps,
         tasks=_build_checklist(steps),
         now=datetime.now(UTC),
-        standing=charts.build_tally_chart(tally) if tally else None,
+        tally_chart=charts.build_tally_chart(tally) if tally else None,
         answer_form=InvitationResponseForm() if can_answer else None,
     )
 

@@ -40,7 +40,7 @@ def merge(member_id: str) -> ResponseReturnValue:
             members.find_members_by_name, act, names=list(view.names.values()), besides=member_id
         )
         return render_template(
-            "desk/merge.html", member=view, plan=None, alike=similar, text=text, found=matches
+            "desk/merge.html", member=view, plan=None, similar=similar, text=text, found=matches
         )
     plan = db.read(member_merge.preview_member_merge, act, kept_id=member_id, twin_id=twin_id)
     form = MemberMergeForm()

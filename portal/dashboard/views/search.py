@@ -80,7 +80,7 @@ def suggest() -> ResponseReturnValue:
     is_fragment = request.headers.get("HX-Request") == "true"
     template = "desk/suggestions.html" if is_fragment else "desk/suggest.html"
     response = make_response(
-        render_template(template, text=text, hits=hits, words=words, **_get_template_context())
+        render_template(template, text=text, hits=hits, terms=words, **_get_template_context())
     )
     response.headers["Vary"] = "HX-Request, Cookie"
     return response
@@ -97,7 +97,7 @@ def _get_template_context() -> dict[str, object]:
         "kinds": KIND_LABELS,
         "stages": STAGE_LABELS,
         "issue_words": ISSUE_LABELS,
-        "few": dashboard_search.RESULTS_PER_KIND,
+        "preview_limit": dashboard_search.RESULTS_PER_KIND,
         "work_kinds": works.KIND_LABELS,
         "roles": members.ROLE_LABELS,
         "is_staff": current_actor().is_staff,

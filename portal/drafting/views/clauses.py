@@ -64,7 +64,7 @@ def clauses() -> ResponseReturnValue:
         entries=page.rows,
         table=table.with_page(page),
         newest=get_newest_clause,
-        beginning=get_first_sentence,
+        first_sentence=get_first_sentence,
         **TEMPLATE_LABELS,
     )
 

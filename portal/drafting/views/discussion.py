@@ -67,12 +67,12 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         "drafting/discussion.html",
         letter=letter,
         revision=revision,
-        said=page.rows,
+        items=page.rows,
         table=table.with_page(page),
-        some=bool(items),
+        has_items=bool(items),
         address=request.full_path.rstrip("?"),
         titles=passages.get_passage_titles(revision.document, current_language()),
-        how=db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id),
+        rules=db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id),
     )
 
 

@@ -127,7 +127,7 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
         form=form,
         problems=problems,
         reading=reading,
-        take_form=take_form,
+        import_form=take_form,
         changes=[_build_preview(revision, change) for change in reading.changes] if reading else (),
         headings={
             (comment.language, comment.place): get_passage(

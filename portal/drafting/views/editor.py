@@ -61,7 +61,7 @@ def edit(letter_id: str) -> ResponseReturnValue:
     view = db.read(service.get_letter, act, letter_id=letter_id)
     other_editors = db.run(working_copy.record_presence, act, letter_id=letter_id)
     if is_polling_request():
-        return render_template("drafting/beside.html", letter=view, beside=other_editors)
+        return render_template("drafting/beside.html", letter=view, other_editors=other_editors)
     _require_same_languages(view)
     form = build_edit_form(view.languages)()
     context: dict[str, Any] = {}
@@ -88,7 +88,7 @@ def edit(letter_id: str) -> ResponseReturnValue:
         if not context and not is_autosave_request():
             return _continue_after_save(act, view, form)
     copy = db.read(working_copy.get_working_copy, act, letter_id=letter_id)
-    context |= {"copy": copy, "beside": other_editors, "while_writing": is_autosave_request()}
+    context |= {"copy": copy, "other_editors": other_editors, "is_autosave": is_autosave_request()}
     choices = list_language_choices(view.languages)
     page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
     return page, 409 if "clash" in context else 422 if form.errors or context.get("rejected") else 200

@@ -70,7 +70,7 @@ def revision(revision_id: str) -> ResponseReturnValue:
         addressee=db.read(campaigns.get_campaign, act, letter_view.campaign_id).addressee,
         codes=order_languages(view.document.languages, current_language()),
         read_at=db.read(read_confirmations.get_read_time, act, revision_id=revision_id),
-        said=db.read(count_open_by_passage, act, revision_id=revision_id),
+        open_counts=db.read(count_open_by_passage, act, revision_id=revision_id),
     )
 
 
@@ -104,9 +104,9 @@ def changes(revision_id: str, since: str) -> ResponseReturnValue:
         old=old,
         new=new,
         notes=_list_revision_notes(act, old, new),
-        whole="whole" in request.args,
+        show_unchanged="whole" in request.args,
         lines=lines,
-        stretches={code: group_redline_rows(rows) for code, rows in lines.items()},
+        row_groups={code: group_redline_rows(rows) for code, rows in lines.items()},
         codes=order_languages(tuple(lines), current_language()),
     )
 

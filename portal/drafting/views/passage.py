@@ -221,7 +221,7 @@ def _render_page(
         "drafting/passage.html",
         revision=revision,
         letter=letter,
-        how=settings,
+        rules=settings,
         codes=codes,
         texts=texts,
         title=passages.get_passage_titles(revision.document, codes[0]).get(place),
@@ -239,7 +239,7 @@ def _render_page(
         ],
         comment_form=comment_form or CommentForm(None).set_audience_choices(settings),
         propose_forms=forms,
-        wrong=tuple(propose_forms or ()),
+        invalid_languages=tuple(propose_forms or ()),
         problems=problems,
     )
     return page, 422 if comment_form or propose_forms else 200

@@ -60,7 +60,7 @@ def readiness(letter_id: str) -> ResponseReturnValue:
             items += db.read(get_hooks().check_draft, act, letter_id)
     except ValidationError as error:
         problems = error.problems
-    return render_template("drafting/readiness.html", letter=letter, looked_at=items, problems=problems)
+    return render_template("drafting/readiness.html", letter=letter, checks=items, problems=problems)
 
 
 @route(bp, "/drafts/<letter_id>/readiness/counsel", Permission.text_edit, methods=("POST",))
@@ -79,7 +79,9 @@ def wording(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     holds = db.read(antitrust_holds.list_holds, act, campaign_id=campaign_id)
-    return render_template("drafting/wording.html", campaign=campaign, holds=holds, things=HOLD_KIND_LABELS)
+    return render_template(
+        "drafting/wording.html", campaign=campaign, holds=holds, kind_labels=HOLD_KIND_LABELS
+    )
 
 
 @route(bp, "/wording/<hold_id>", Permission.wording_clear, methods=("GET", "POST"))
@@ -95,7 +97,11 @@ def decide_wording(hold_id: str) -> ResponseReturnValue:
             _describe_decision(clear=clear), "drafting.wording", campaign_id=hold.campaign_id
         )
     page = render_template(
-        "drafting/decide_wording.html", hold=hold, form=form, meanings=CONCERN_LABELS, things=HOLD_KIND_LABELS
+        "drafting/decide_wording.html",
+        hold=hold,
+        form=form,
+        meanings=CONCERN_LABELS,
+        kind_labels=HOLD_KIND_LABELS,
     )
     return page, form.status_code
 

@@ -260,18 +260,18 @@ def _render_step(
         step=step,
         steps=list(WizardStep),
         title=STEP_TITLES[step],
-        asked=STEP_INSTRUCTIONS[step],
+        instruction=STEP_INSTRUCTIONS[step],
         groups=groups,
         form=form,
         problems=(*problems, *unassigned),
         saved=saved,
         rows=REPEATABLE_ROWS.get(step),
         clash=clash,
-        theirs=list_differing_answers(groups, _build_groups(view, step, clash.theirs.answers))
+        conflicting_answers=list_differing_answers(groups, _build_groups(view, step, clash.theirs.answers))
         if clash
         else (),
-        by_itself=is_autosave_request(),
-        whole=_build_task_list(campaign_id, view),
+        is_autosave=is_autosave_request(),
+        task_list=_build_task_list(campaign_id, view),
     )
     return page, status
 

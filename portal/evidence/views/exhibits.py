@@ -165,7 +165,7 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
         suggested=suggested,
         problems=form.problems,
         names=names,
-        left_open=takedown_formats.SENDER_FIELDS,
+        sender_fields=takedown_formats.SENDER_FIELDS,
         **scope,
     )
     return page, form.status_code

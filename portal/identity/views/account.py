@@ -36,7 +36,7 @@ def _render_account(
         shortest=passwords.get_min_password_length(second_factor=factors.has_second_factor),
         now=datetime.now(UTC),
         preview=_build_email_preview(),
-        has=factors,
+        factors=factors,
         rename=RenamePasskeyForm(formdata=None),
         change=FactorForm(formdata=None).bind_to(get_signed_in_user().person_id),
         **security.get_security_context(),

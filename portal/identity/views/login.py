@@ -140,10 +140,10 @@ def _render_sign_in(
         "identity/again.html" if saved_form else "identity/sign_in.html",
         form=form,
         passkey=passkey,
-        refusal=failure,
-        kept=saved_form,
+        error=failure,
+        saved_form=saved_form,
         problems=problems,
-        place=identity.get_relying_party(),
+        relying_party=identity.get_relying_party(),
         has_sso=db.read(identity.has_enabled_provider, current_actor()),
     )
     status = 429 if isinstance(failure, RateLimitExceeded) else 422 if request.method == "POST" else 200
@@ -159,11 +159,11 @@ def _render_second_step(
     return render_template(
         "identity/second.html",
         form=form,
-        asked=step,
-        refusal=failure,
+        step=step,
+        error=failure,
         action=url_for("identity.second"),
-        wanted="second-step",
-        place=identity.get_relying_party(),
+        purpose="second-step",
+        relying_party=identity.get_relying_party(),
     )
 
 
@@ -284,10 +284,10 @@ def sign_in_needed(error: SignInRequiredError) -> ResponseReturnValue:
         "identity/again.html",
         form=form,
         passkey=passkey,
-        kept=saved_form,
-        refusal=error,
+        saved_form=saved_form,
+        error=error,
         problems=(),
-        place=identity.get_relying_party(),
+        relying_party=identity.get_relying_party(),
     )
     return page, 401
 
@@ -320,7 +320,7 @@ def render_saved_form(saved: SavedForm) -> str:
     """Render the page that resubmits a preserved form under the seat for which it was filled in."""
     return render_template(
         "identity/send_again.html",
-        kept=saved,
+        saved_form=saved,
         fields=[(name, value) for name, value in saved.fields if name != SEAT_FIELD],
         seat=dict(saved.fields).get(SEAT_FIELD),
         seat_name=SEAT_FIELD,

@@ -128,12 +128,12 @@ def _render_factor_prompt(
     return render_template(
         "identity/second.html",
         form=form,
-        asked=step,
-        refusal=failure,
-        wanted="strengthen",
+        step=step,
+        error=failure,
+        purpose="strengthen",
         action=url_for("identity.second_factor"),
-        kept=load_saved_form(form.kept.data),
-        place=identity.get_relying_party(),
+        saved_form=load_saved_form(form.kept.data),
+        relying_party=identity.get_relying_party(),
     )
 
 
@@ -197,13 +197,12 @@ def _render_factor_setup(
     return render_template(
         "identity/second_factor.html",
         form=form,
-        has=factors,
         offer=offer,
-        square=qr_code,
-        refusal=failure,
+        qr_code=qr_code,
+        error=failure,
         problems=problems,
-        kept=saved_form,
-        place=identity.get_relying_party(),
+        saved_form=saved_form,
+        relying_party=identity.get_relying_party(),
         secret=totp.format_in_groups(offer.secret),
     )
 

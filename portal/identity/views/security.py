@@ -144,15 +144,15 @@ def get_security_context() -> dict[str, Any]:
     sessions = db.read(identity.list_sessions, act)
     return {
         "sessions": sessions,
-        "this": get_signed_in_user().session_id,
-        "ending": {
+        "current_session_id": get_signed_in_user().session_id,
+        "sign_out_forms": {
             browser_session.id: EndSessionForm(formdata=None).bind_to(browser_session.id)
             for browser_session in sessions
         },
         "ending_others": EndSessionForm(formdata=None).bind_to(identity.OTHER_SESSIONS_BINDING),
         "factor_words": FACTOR_LABELS,
         "events": db.read(identity.account_events, act)[:5],
-        "event_words": EVENT_LABELS,
+        "event_labels": EVENT_LABELS,
     }
 
 
@@ -260,6 +260,6 @@ def account_events() -> ResponseReturnValue:
     return render_template(
         "identity/events.html",
         events=db.read(identity.account_events, current_actor()),
-        event_words=EVENT_LABELS,
+        event_labels=EVENT_LABELS,
         days=get_hooks().read_retention_period("account_events").days,
     )

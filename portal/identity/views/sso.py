@@ -60,7 +60,7 @@ def not_believed(error: OidcError) -> ResponseReturnValue:
     """Show why single sign-on failed and what to do next."""
     if wants_json():
         return handle_portal_error(error)
-    return render_template("identity/oidc_refused.html", refusal=error, at=datetime.now(UTC)), error.status
+    return render_template("identity/oidc_refused.html", error=error, at=datetime.now(UTC)), error.status
 
 
 # --- Provider lookup, redirect and callback ---
@@ -94,7 +94,7 @@ def company() -> ResponseReturnValue:
         "identity/company.html",
         form=form,
         found=providers,
-        refusal=failure,
+        error=failure,
         next_page=validate_local_path(form.next.data) or "",
     )
     return page, failure.status if failure else form.status_code

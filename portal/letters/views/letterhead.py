@@ -72,7 +72,7 @@ def head() -> ResponseReturnValue:
         "letters/head.html",
         form=form,
         problems=form.problems,
-        pictures=pictures,
+        images=pictures,
         shown=letterhead.describe_letterhead_preview(pictures),
     )
     return page, form.status_code

@@ -180,8 +180,8 @@ def _render_issue_page(
         editions=editions,
         withdraw=form,
         problems=problems,
-        refusal=error,
-        gone=gone,
+        error=error,
+        departed=gone,
         holds=holds,
         **(_get_addenda_context(issue_id) if issue.editions else {}),
     )
@@ -213,7 +213,7 @@ def _get_addenda_context(issue_id: str) -> dict[str, object]:
     page = db.read(service.preview_public_letter, act, issue_id=issue_id)
     return {
         "embargo": page.embargo,
-        "sequel": db.read(service.get_addenda, act, issue_id=issue_id, name="addressee")
+        "addenda": db.read(service.get_addenda, act, issue_id=issue_id, name="addressee")
         if act.is_staff
         else page.sequel,
         "named": act.may(Permission.name_withdraw)

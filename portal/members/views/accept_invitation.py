@@ -49,7 +49,7 @@ def invitation(token: str) -> ResponseReturnValue:
         problems=submitted.problems,
         companies=_list_providers(offer),
         token=token,
-        words=members.ROLE_LABELS,
+        role_labels=members.ROLE_LABELS,
         shortest=MIN_PASSWORD_LENGTH,
         expired=offer.expired(act.at),
         mine=current_user.is_authenticated

@@ -54,6 +54,10 @@ def person(person_id: str) -> ResponseReturnValue:
             db.run(action, form.verify_step_up(), person_id=person_id)
             return flash_and_redirect(message, "members.person", person_id=person_id)
     page = render_template(
-        "members/person.html", account=view, form=form, problems=form.problems, words=members.ROLE_LABELS
+        "members/person.html",
+        account=view,
+        form=form,
+        problems=form.problems,
+        role_labels=members.ROLE_LABELS,
     )
     return page, 422 if request.method == "POST" else 200

@@ -43,7 +43,7 @@ def sisters(member_id: str) -> ResponseReturnValue:
     page = render_template(
         "members/sisters.html",
         member=view,
-        sisters=affiliates,
+        affiliates=affiliates,
         text=text,
         found=matches,
         form=form,

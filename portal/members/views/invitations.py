@@ -55,13 +55,13 @@ def _render_invitation(
     staff_only = invitation.member_id is None and not act.may(Permission.association_edit)
     return render_template(
         "members/sent.html",
-        one=invitation,
+        invitation=invitation,
         before=replaced,
-        words=members.ROLE_LABELS,
+        role_labels=members.ROLE_LABELS,
         act=act,
         problems=problems,
         named=referral_form or _build_referral_form(invitation, sent=False),
-        asked=referral_form is not None,
+        is_referral=referral_form is not None,
         can={"invite": act.may(Permission.invitation_send) and not staff_only},
         back=get_seats_endpoint(invitation.member_id),
     )
@@ -117,7 +117,7 @@ def address(invitation_id: str) -> ResponseReturnValue:
                 email=view.email,
             )
             return flash_and_redirect(message, "members.sent", invitation_id=view.id)
-    page = render_template("members/address.html", form=form, one=invitation, problems=form.problems)
+    page = render_template("members/address.html", form=form, invitation=invitation, problems=form.problems)
     return page, form.status_code
 
 
@@ -159,7 +159,7 @@ def invite_many() -> ResponseReturnValue:
         form=form,
         plan=plan,
         problems=problems,
-        words=members.ROLE_LABELS,
+        role_labels=members.ROLE_LABELS,
         submitted=submitted,
         preview=preview,
     )

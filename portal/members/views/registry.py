@@ -111,11 +111,11 @@ def show(member_id: str) -> ResponseReturnValue:
     return render_template(
         "members/show.html",
         member=db.read(members.get_member, act, member_id=member_id),
-        sisters=db.read(members.list_affiliates, act, member_id=member_id),
+        affiliates=db.read(members.list_affiliates, act, member_id=member_id),
         earlier=db.read(members.list_merged_entries, act, member_id=member_id) if act.is_staff else (),
         seats=db.read(members.list_seats, act, member_id=member_id),
         invitations=db.read(members.list_invitations, act, member_id=member_id),
-        words=members.ROLE_LABELS,
+        role_labels=members.ROLE_LABELS,
         act=act,
         can=_get_allowed_actions(),
     )
@@ -244,7 +244,7 @@ def import_() -> ResponseReturnValue:
         carry={"table": table},
         new=new_lines,
         fields=MemberForm(formdata=None),
-        taken=db.read(members.find_import_name_clashes, act, rows=[line.row for line in new_lines]),
+        name_clashes=db.read(members.find_import_name_clashes, act, rows=[line.row for line in new_lines]),
         confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=plan.digest),
     ), 422 if plan.problems or errors else 200
 
@@ -292,7 +292,7 @@ def association() -> ResponseReturnValue:
         "members/association.html",
         seats=db.read(members.list_seats, act, member_id=None),
         invitations=db.read(members.list_invitations, act, member_id=None),
-        words=members.ROLE_LABELS,
+        role_labels=members.ROLE_LABELS,
         act=act,
         can=_get_association_actions(),
     )

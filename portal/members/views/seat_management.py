@@ -117,7 +117,7 @@ def seats() -> ResponseReturnValue:
         return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
     own_seats = db.fetch(members.list_person_seats, act.person_id or "")
     return render_template(
-        "members/seats.html", form=form, seats=own_seats, words=members.ROLE_LABELS, act=act
+        "members/seats.html", form=form, seats=own_seats, role_labels=members.ROLE_LABELS, act=act
     )
 
 
@@ -144,11 +144,10 @@ def seat(seat_id: str) -> ResponseReturnValue:
     page = render_template(
         "members/seat.html",
         form=form,
-        ending=ending,
+        end_form=ending,
         sent=sent,
         seat=view,
         problems=sent.problems,
-        words=members.ROLE_LABELS,
         claims=db.read(members.list_seat_claims, act, seat_id=seat_id),
         kinds=members.KIND_LABELS,
         act=act,
@@ -181,7 +180,11 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
             )
             return redirect_to_seats(message, view.member_id)
     page = render_template(
-        "members/hand_over.html", form=form, seat=view, problems=form.problems, words=members.ROLE_LABELS
+        "members/hand_over.html",
+        form=form,
+        seat=view,
+        problems=form.problems,
+        role_labels=members.ROLE_LABELS,
     )
     return page, form.status_code
 

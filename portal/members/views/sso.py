@@ -164,7 +164,7 @@ def _render_provider(
         "members/provider.html",
         provider=view,
         member=_load_member(view.member_id),
-        asked=test_result,
+        test_result=test_result,
         preset=test_result.metadata.preset if test_result and test_result.metadata else view.preset,
         problems=problems,
         form=form if isinstance(form, ProviderForm) else _build_provider_form(view, is_submitted=False),

@@ -288,7 +288,7 @@ def withdraw(round_id: str) -> ResponseReturnValue:
         "signoffs/withdraw.html",
         ballot=ballot,
         round=ballot.round,
-        does=effect,
+        effect=effect,
         form=form,
         problems=form.problems,
     )

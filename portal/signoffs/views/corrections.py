@@ -143,7 +143,7 @@ def edited(letter_id: str) -> ResponseReturnValue:
     refresh_shown_field(form, digest, corrections.STALE_EDIT_MESSAGE)
     page = render_template(
         "signoffs/edited.html",
-        one=edit,
+        edit=edit,
         form=form.bind_to(edit.round.id, digest),
         problems=form.problems,
         confirms=confirms,
@@ -201,7 +201,7 @@ def _describe_change(
     return {
         "round": view,
         "is_open": view.accepts_answers(act.at),
-        "stretches": {code: group_redline_rows(rows) for code, rows in lines.items()},
+        "row_groups": {code: group_redline_rows(rows) for code, rows in lines.items()},
         "codes": order_languages(tuple(lines), current_language()),
         "outlook": {
             "kept": sum(allowed),
@@ -240,7 +240,7 @@ def correct(round_id: str) -> ResponseReturnValue:
         form=form,
         problems=form.problems,
         codes=order_languages(tuple(texts), current_language()),
-        takes=view.accepts_answers(act.at),
+        accepts_answers=view.accepts_answers(act.at),
     )
     return page, form.status_code
 
@@ -297,7 +297,7 @@ def _render_pending_correction(round_id: str, form: ConfirmCorrectionForm) -> Re
         form.correction.data, form.shown.data = pending.id, pending.digest
     page = render_template(
         "signoffs/correction.html",
-        one=pending,
+        correction=pending,
         form=form,
         problems=form.problems,
         mine=pending is not None and is_same_person(act, pending.proposed_by, pending.proposed_by_name),
@@ -339,7 +339,7 @@ def object_to(round_id: str) -> ResponseReturnValue:
         now=status,
         form=form,
         problems=form.problems,
-        stretches={code: group_redline_rows(language_lines) for code, language_lines in lines.items()},
+        row_groups={code: group_redline_rows(language_lines) for code, language_lines in lines.items()},
         codes=order_languages(tuple(lines), current_language()),
     )
     return page, form.status_code

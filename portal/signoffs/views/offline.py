@@ -65,8 +65,8 @@ def heard(round_id: str) -> ResponseReturnValue:
         "signoffs/heard.html",
         round=view,
         entered=entered,
-        takes=view.accepts_answers(act.at),
-        stand=answers,
+        accepts_answers=view.accepts_answers(act.at),
+        current_answers=answers,
         now=act.at,
         open_lines=sorted(
             (line for line in lines if line.member_id not in waiting | answered_directly),
@@ -102,7 +102,7 @@ def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
         "signoffs/record_withdrawal.html",
         round=view,
         line=line,
-        refusal=refusal,
+        error=refusal,
         loses_quorum=not view.accepts_answers(act.at) and not keeps_quorum,
         form=form,
         problems=form.problems,
@@ -160,8 +160,8 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
         works=submission.works,
         form=form,
         problems=problems,
-        takes=view.accepts_answers(act.at),
-        stands=current,
+        accepts_answers=view.accepts_answers(act.at),
+        current_answer=current,
         own=current is not None and current.recorded is None,
     )
     return page, 422 if problems or form.errors else 200
@@ -188,14 +188,14 @@ def _render_offline_answer(
     confirm.shown.data = back.shown.data = view.digest
     page = render_template(
         "signoffs/heard_answer.html",
-        one=view,
+        answer=view,
         round=round_,
         confirm=confirm,
         back=back,
         sent=sent,
         problems=problems,
         headings=get_section_headings(act, round_.revision_id),
-        takes=view.is_in_time(round_, act.at),
+        is_in_time=view.is_in_time(round_, act.at),
         mine=act.person_id == view.person_id,
     )
     return page, 422 if sent is not None else 200

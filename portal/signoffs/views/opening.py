@@ -123,8 +123,8 @@ def _render_opening_page(
         letter=letter,
         form=form,
         sheet=editor,
-        looked=preview,
-        whole=is_complete,
+        preview=preview,
+        is_complete=is_complete,
         terms=terms,
         votes=votes,
         moved=form.show_members(

@@ -124,4 +124,4 @@ def what_if(round_id: str) -> ResponseReturnValue:
     outcome = db.read(
         service.simulate_approvals, act, round_id=round_id, approving=request.args.getlist("approves")
     )
-    return render_template("signoffs/what_if.html", round=view, supposed=outcome)
+    return render_template("signoffs/what_if.html", round=view, outcome=outcome)

@@ -74,7 +74,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
         "signoffs/void.html",
         round=view,
         approval=approval,
-        refusal=refusal,
+        error=refusal,
         replaced=replaced,
         is_open=view.accepts_answers(act.at),
         keeps_quorum=keeps_quorum,

@@ -64,7 +64,9 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
             return redirect_to_list_with_undo(msg("Work added to your list."), act, campaign_id)
     elif form.errors:
         problems, status = (), 422
-    return render_page("row", act, campaign_id, form=form, number=None, mends=row, problems=problems), status
+    return render_page(
+        "row", act, campaign_id, form=form, number=None, invalid_row=row, problems=problems
+    ), status
 
 
 @route(bp, "/campaigns/<campaign_id>/works/mend/take-out", Permission.works_edit, methods=("POST",))

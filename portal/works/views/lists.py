@@ -68,7 +68,7 @@ def render_list_page(
         claims=db.read(service.list_own_claims, act, **scope),
         remarks=remarks,
         at_rows=at_rows,
-        picture=charts.build_kind_year_chart(db.read(stats.draft_works_stats, act, **scope)),
+        chart=charts.build_kind_year_chart(db.read(stats.draft_works_stats, act, **scope)),
         form=form,
         refused=refused,
     )
@@ -204,7 +204,7 @@ def _render_table_row(campaign_id: str, number: int, *, saved: bool = False) -> 
         "row_line",
         act,
         campaign_id,
-        one=db.read(service.get_row, act, **scope, number=number),
+        numbered=db.read(service.get_row, act, **scope, number=number),
         list=db.read(service.get_works_list, act, **scope),
         at_rows=_remarks_by_row(db.read(service.list_own_remarks, act, **scope)),
         saved=saved,

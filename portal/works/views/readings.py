@@ -73,7 +73,7 @@ def readings(campaign_id: str) -> ResponseReturnValue:
         found=missing,
         form=form,
         problems=problems,
-        onward=next_url,
+        next_url=next_url,
         install_hint=hint,
     )
     return page, 422 if form.errors or problems else 200

@@ -89,7 +89,7 @@ def own_work(campaign_id: str, number: int) -> ResponseReturnValue:
     """Show all fields of a work in the acting member's own list."""
     act = current_actor()
     work = db.read(service.get_row, act, **member_scope(act, campaign_id), number=number)
-    return render_page("work", act, campaign_id, one=work, chosen=None)
+    return render_page("work", act, campaign_id, work=work, chosen=None)
 
 
 _WORK_PATH = (
@@ -116,7 +116,7 @@ def _render_submitted_work(
         "work",
         act,
         scope["campaign_id"],
-        one=work,
+        work=work,
         member_id=scope["member_id"],
         remark=remark,
         problems=problems,
