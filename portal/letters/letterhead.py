@@ -42,13 +42,13 @@ def update_letterhead(
     problems = []
     for part, data in given.items():
         try:
-            picture = resize_to_png(data, SIZES[part])
+            png = resize_to_png(data, SIZES[part])
         except UnusableImageError:
             message = msg("Select a PNG, JPEG, WebP or GIF image.")
             problems.append(FieldError(part, message))
             continue
-        files.put(picture)
-        choices[part] = describe_image(picture)
+        files.put(png)
+        choices[part] = describe_image(png)
     if problems:
         raise ValidationError(problems)
     members.set_association(

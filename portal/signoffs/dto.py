@@ -269,8 +269,12 @@ class RoundView:
     def can_resolve_reservations(self) -> bool:
         """Whether reservations can still be answered and lifted, which ends when an officer signs."""
         part = self.countersigning
-        begun = part is not None and (part.state != "open" or bool(part.signatures))
-        return self.state in {RoundState.open, RoundState.carried} and not begun and not self.superseded
+        is_countersigning = part is not None and (part.state != "open" or bool(part.signatures))
+        return (
+            self.state in {RoundState.open, RoundState.carried}
+            and not is_countersigning
+            and not self.superseded
+        )
 
     def counted_at(self, now: datetime) -> datetime:
         """Return the time to tally at: the closing time of a lapsed or cancelled round, otherwise *now*."""

@@ -214,7 +214,7 @@ def filter_approvals(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) 
 
 
 def is_quorum_met_without(session: Session, round_id: str, gone: Collection[str], at: datetime) -> bool:
-    """Return True if the quorum would be met had the members in *gone* not answered."""
+    """Return True if the quorum would be met had the members in *withdrawn_ids* not answered."""
     row = session.get_one(Round, round_id)
     signoffs = {
         member: signoff
@@ -411,13 +411,15 @@ def _compute_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
 
 
 def _require_any_signature(
-    session: Session, row: Round, at: datetime, verdict: Verdict, gone: Collection[str] = ()
+    session: Session, row: Round, at: datetime, verdict: Verdict, withdrawn_ids: Collection[str] = ()
 ) -> Verdict:
-    """Under "no minimum", fail *verdict* until a member or a supporter that is not *gone* has signed."""
+    """Under "no minimum", fail *verdict* until a member or a supporter that is not *withdrawn_ids* has signed."""
     if (
         row.rule["condition"] != NO_MINIMUM
         or verdict.tally.approved
-        or any(signoff.member_id not in gone for signoff in list_supporter_signoffs(session, row.id, at))
+        or any(
+            signoff.member_id not in withdrawn_ids for signoff in list_supporter_signoffs(session, row.id, at)
+        )
     ):
         return verdict
     missing = msg_plural("%(n)s more signature", "%(n)s more signatures", 1)

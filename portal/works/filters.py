@@ -110,7 +110,7 @@ def paginate_member_lists(
     wanted: TableQuery, lists: Sequence[MemberListRow], language: str
 ) -> TablePage[MemberListRow]:
     """Filter, sort and paginate the members' lists, collating names for *language*."""
-    words = normalization.parse_search_query(wanted.text) or ((),)
+    terms = normalization.parse_search_query(wanted.text) or ((),)
     matches = [
         entry
         for entry in sort_members(lists, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)
@@ -118,7 +118,7 @@ def paginate_member_lists(
         and (
             not wanted.text
             or normalization.matches_search(
-                normalization.build_search_text_cached((*entry.names.values(), entry.reading)), words
+                normalization.build_search_text_cached((*entry.names.values(), entry.reading)), terms
             )
         )
     ]

@@ -420,8 +420,8 @@ def format_deadline(day: date | str, language: str) -> str:
 
     *day* may be an ISO 8601 string, as stored in a record.
     """
-    words = format_letter_date(date.fromisoformat(day) if isinstance(day, str) else day, language)
-    return f"期限：{words}" if language == "ja" else f"Deadline: {words}"
+    formatted = format_letter_date(date.fromisoformat(day) if isinstance(day, str) else day, language)
+    return f"期限：{formatted}" if language == "ja" else f"Deadline: {formatted}"
 
 
 def format_release(name: str, version: str | None, language: str) -> str:
@@ -457,11 +457,11 @@ def format_address_with_agent(
     """Return the addressee's address lines by language, followed by any agent for service."""
     if not agent:
         return {language: list(lines) for language, lines in address.items()}
-    words = {"ja": "送達代理人："}
+    labels = {"ja": "送達代理人："}
     return {
         language: [
             *lines,
-            words.get(language, "Agent for service: ") + str(get_localized_text(agent["names"], language)),
+            labels.get(language, "Agent for service: ") + str(get_localized_text(agent["names"], language)),
             *get_localized_text(agent["address"], language),
         ]
         for language, lines in address.items()

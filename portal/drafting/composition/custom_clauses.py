@@ -95,18 +95,18 @@ def _check_identity(clause: Clause) -> Iterator[FieldError]:
 def _check_texts(clause: Clause) -> Iterator[FieldError]:
     if not clause.text:
         yield FieldError("text", msg("Enter the clause in at least one language."))
-    places = {frozenset(SLOT.findall(words)) for words in clause.text.values()}
-    for language, words in clause.text.items():
+    places = {frozenset(SLOT.findall(wording)) for wording in clause.text.values()}
+    for language, wording in clause.text.items():
         where = f"text_{language}"
-        error = check_text(SLOT.sub("x", words), MAX_TEXT) or check_marks(words)
-        if unknown := find_unknown_slots(words):
+        error = check_text(SLOT.sub("x", wording), MAX_TEXT) or check_marks(wording)
+        if unknown := find_unknown_slots(wording):
             error = msg("Unknown placeholders: %(places)s.", places=", ".join(unknown))
         elif error is None and len(places) > 1:
             error = msg("Use the same placeholders in every language.")
         if error is not None:
             yield FieldError(where, error)
         for required in clause.keep.get(language, ()):
-            if required not in words:
+            if required not in wording:
                 yield FieldError(
                     f"keep_{language}",
                     msg(

@@ -332,8 +332,8 @@ class AcceptedText:
             if problem is None:
                 yield number, ImportedChange(passage.language, change, by)
             else:
-                words = change.text or passage.source[change.start : change.end]
-                self.unplaced.append(UnplacedContent(words, problem, by))
+                changed_text = change.text or passage.source[change.start : change.end]
+                self.unplaced.append(UnplacedContent(changed_text, problem, by))
 
     def _iter_insertions(self, segments: Sequence[AcceptedParagraph]) -> Iterator[tuple[int, ImportedChange]]:
         """Yield a change for each consecutive new paragraph, and one for each run of new table cells."""

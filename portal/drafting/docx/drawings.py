@@ -51,8 +51,8 @@ def read_drawing(element: Any, files: Mapping[str, bytes]) -> DocxImage | None:
         found = element.find(path)
         return default if found is None else str(found.get(name, default))
 
-    picture, legacy = ".//{*}graphicData/{*}pic", "{*}shape/{*}imagedata"
-    data = files.get(get(f"{picture}//{{*}}blip", f"{{{R}}}embed") or get(legacy, f"{{{R}}}id"), b"")
+    image, legacy = ".//{*}graphicData/{*}pic", "{*}shape/{*}imagedata"
+    data = files.get(get(f"{image}//{{*}}blip", f"{{{R}}}embed") or get(legacy, f"{{{R}}}id"), b"")
     numbers = [*(get(".//{*}srcRect", side, "0") for side in "ltrb"), get(".//{*}xfrm", "rot", "0")]
     if (
         not data.startswith(_SIGNATURES)
@@ -64,9 +64,9 @@ def read_drawing(element: Any, files: Mapping[str, bytes]) -> DocxImage | None:
     ):
         return None
     text = get(".//{*}docPr", "descr") or get(".//{*}docPr", "title") or get("{*}shape", "alt")
-    words = "".join(char for char in text if char.isspace() or find_unprintable(char) is None)
+    printable = "".join(char for char in text if char.isspace() or find_unprintable(char) is None)
     crop = tuple(max(int(number), 0) / 100_000 for number in numbers[:4])
-    return DocxImage(data, words.strip(), crop, int(numbers[4]) / 60_000)
+    return DocxImage(data, printable.strip(), crop, int(numbers[4]) / 60_000)
 
 
 def build_drawing(image: BodyImage, description: str, number: str, relationship_id: str) -> Any:

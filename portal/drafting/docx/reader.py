@@ -184,7 +184,7 @@ def _place_comments(
     comments, unplaced = [], []
     for remark in remarks.values():
         passage = next((char.passage for char in remark.atoms if char.passage is not None), None)
-        words = _extract_quote([char for char in remark.atoms if char.passage is passage])
+        quote = _extract_quote([char for char in remark.atoms if char.passage is passage])
         if passage is None:  # A comment on new text goes to the passage that contains or precedes it.
             near = next((inside[id(char)] for char in remark.atoms if id(char) in inside), None)
             number = None if near is None else near.before if near.passage is None else near.passage
@@ -199,7 +199,7 @@ def _place_comments(
             why = msg("Comments are limited to %(most)s characters.", most=MAX_COMMENT)
             unplaced.append(UnplacedContent(remark.text, why, remark.by))
         elif remark.text:
-            comments.append(ImportedComment(passage.language, passage.place, words, remark.text, remark.by))
+            comments.append(ImportedComment(passage.language, passage.place, quote, remark.text, remark.by))
     return comments, unplaced
 
 

@@ -309,15 +309,15 @@ def _iter_candidates(
 
     *around* holds the deleted characters and their neighbours. *first* means that none precedes them.
     """
-    gone = [step.char for step in group if step.char is not None]
+    deleted = [step.char for step in group if step.char is not None]
     added = [step for step in group if step.state is ChangeState.added]
     plain = "".join(step.text for step in added if step.note is None)
     if marks is MarkupMode.none:
         texts = [plain.replace("\n", " ")]
     else:
         texts = [insertion_to_source(added, inside=marks is MarkupMode.inside), escape_inline(plain)]
-    if gone:
-        start, end = gone[0].start or 0, gone[-1].end or 0
+    if deleted:
+        start, end = deleted[0].start or 0, deleted[-1].end or 0
         stars = next(
             (
                 n

@@ -99,12 +99,12 @@ class _Reader:
             self.body.entries.append(replace(context.block, text=text))
 
     def _add_text(self, text: str | None, context: _Context) -> None:
-        words = self.body.clean(re.sub(r"[ \t\r\n]+", " ", text or ""), context.font)
+        cleaned = self.body.clean(re.sub(r"[ \t\r\n]+", " ", text or ""), context.font)
         if context.position in {"super", "sub"}:
-            words, is_lost = to_script_digits(words, raised=context.position == "super")
+            cleaned, is_lost = to_script_digits(cleaned, raised=context.position == "super")
             if is_lost:
-                self.body.record_loss(Loss.raised_text, words)
-        self._runs.append(replace(context.style, text=words.upper() if context.is_upper else words))
+                self.body.record_loss(Loss.raised_text, cleaned)
+        self._runs.append(replace(context.style, text=cleaned.upper() if context.is_upper else cleaned))
 
     def _read_children(self, element: Any, context: _Context) -> None:
         self._add_text(element.text, context)

@@ -135,8 +135,10 @@ def summarize_losses(losses: Iterable[tuple[Loss, str]]) -> tuple[ImportNotice, 
     """Group (loss, affected text) pairs into one notice for each kind, the most important first."""
     texts: dict[Loss, list[str]] = {loss: [] for loss in Loss}
     for loss, text in losses:
-        words = " ".join("".join(char for char in text if char.isprintable() or char.isspace()).split())
-        texts[loss].append(words if len(words) <= MAX_EXAMPLE_LENGTH else words[:MAX_EXAMPLE_LENGTH] + "…")
+        excerpt = " ".join("".join(char for char in text if char.isprintable() or char.isspace()).split())
+        texts[loss].append(
+            excerpt if len(excerpt) <= MAX_EXAMPLE_LENGTH else excerpt[:MAX_EXAMPLE_LENGTH] + "…"
+        )
     return tuple(
         ImportNotice(loss, len(found), tuple(dict.fromkeys(filter(None, found)))[:MAX_EXAMPLES])
         for loss, found in texts.items()

@@ -168,12 +168,12 @@ def check_source_clauses(reading: CheckContext) -> Iterator[CheckResult]:
 def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the qualifying words for contested points of law have not been removed."""
     for passage in reading.passages:
-        for words in passage.source.keep.get(passage.language, ()) if passage.source else ():
-            if normalize_for_matching(words) not in passage.text:
+        for phrase in passage.source.keep.get(passage.language, ()) if passage.source else ():
+            if normalize_for_matching(phrase) not in passage.text:
                 sentence = msg(
                     "The phrase “%(words)s” has been removed, so the letter now overstates the legal "
                     "position.",
-                    words=words,
+                    words=phrase,
                 )
                 yield passage.item("hedges", Severity.mind, sentence)
 

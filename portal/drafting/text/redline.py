@@ -286,9 +286,13 @@ class _Comparison:
                     yield self._compare_heading(section_id)
                 yield from self._compare_blocks(section_id)
             elif section_id in self.new.sections:
-                gone = (DiffPiece(DiffKind.removed, self.old.sections[section_id].heading),)
+                removed_heading = (DiffPiece(DiffKind.removed, self.old.sections[section_id].heading),)
                 yield RedlineRow(
-                    section_id, "heading", DiffKind.left, gone, self.new.get_position((section_id, ""))
+                    section_id,
+                    "heading",
+                    DiffKind.left,
+                    removed_heading,
+                    self.new.get_position((section_id, "")),
                 )
             else:
                 if self.old.sections[section_id].heading:

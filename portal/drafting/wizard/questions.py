@@ -458,12 +458,12 @@ def _format_clause_text(clause: Clause, language: str) -> str:
 
 def _format_excerpt(clause: Clause, language: str) -> str:
     """Return the start of a clause's text, enough to identify it."""
-    words = _format_clause_text(clause, language)
+    clause_text = _format_clause_text(clause, language)
     max_length = EXCERPT_LENGTH // 2 if language == "ja" else EXCERPT_LENGTH
     return (
-        words
-        if len(words) <= max_length
-        else f"{words[:max_length].rpartition(' ')[0] or words[:max_length]}…"
+        clause_text
+        if len(clause_text) <= max_length
+        else f"{clause_text[:max_length].rpartition(' ')[0] or clause_text[:max_length]}…"
     )
 
 
@@ -474,16 +474,16 @@ def _label_argument(name: str, clauses: Iterable[Clause]) -> LazyMessage | str:
         for clause in clauses
         if clause.purpose is ClausePurpose.frame and get_argument_name(clause) == name
     }
-    words = ARGUMENT_LABELS.get(name, name)
+    caption = ARGUMENT_LABELS.get(name, name)
     law = LAW_LABELS.get(next(iter(laws))) if len(laws) == 1 else None
-    return words if law is None else msg("%(argument)s (%(law)s)", argument=words, law=law)
+    return caption if law is None else msg("%(argument)s (%(law)s)", argument=caption, law=law)
 
 
 def _label_clause(clause: Clause, language: str) -> LazyMessage | str:
     """Return a clause's excerpt, prefixed with its jurisdiction."""
-    words = _format_excerpt(clause, language)
+    excerpt = _format_excerpt(clause, language)
     law = LAW_LABELS.get(clause.jurisdiction)
-    return words if law is None else msg("%(law)s: %(words)s", law=law, words=words)
+    return excerpt if law is None else msg("%(law)s: %(words)s", law=law, words=excerpt)
 
 
 _STEPS: Final[Mapping[WizardStep, Callable[[QuestionBuilder], Iterable[QuestionGroup]]]] = {

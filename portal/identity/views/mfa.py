@@ -86,7 +86,7 @@ def second_factor_needed(error: SecondFactorRequiredError) -> ResponseReturnValu
         return _render_factor_prompt(SecondFactorForm(**form_args), factors, error), 403
     form = FactorSetupForm(**form_args).bind_to(get_signed_in_user().person_id)
     return _render_factor_setup(
-        form, factors, identity.create_factor_offer(current_actor(), recovery=True), error
+        form, identity.create_factor_offer(current_actor(), recovery=True), error
     ), 403
 
 
@@ -153,7 +153,7 @@ def _handle_factor_setup(form: FactorSetupForm, factors: identity.EnrolledFactor
         except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
             failure = error
     offer = offer or identity.create_factor_offer(act, recovery=not factors.recovery_left)
-    page = _render_factor_setup(form, factors, offer, failure, problems)
+    page = _render_factor_setup(form, offer, failure, problems)
     return page, 422 if request.method == "POST" else 200
 
 
@@ -184,7 +184,6 @@ def get_default_passkey_name(act: Actor) -> str:
 
 def _render_factor_setup(
     form: FactorSetupForm,
-    factors: identity.EnrolledFactors,
     offer: identity.FactorOffer,
     failure: PortalError | None,
     problems: tuple[FieldError, ...] = (),

@@ -192,7 +192,7 @@ def summarize_categories(roll: Iterable[RollLine], stand: Mapping[str, SignoffVi
 
 def summarize_approvals(course: Iterable[tuple[datetime, int]]) -> list[dict[str, Any]]:
     """Return the number of current approvals after each change, in chronological order."""
-    return [{"at": _format_utc(at), "standing": standing} for at, standing in course]
+    return [{"at": _format_utc(at), "standing": approvals} for at, approvals in course]
 
 
 def summarize_works(listed: Iterable[ScheduledWork]) -> list[dict[str, Any]]:

@@ -169,7 +169,7 @@ def _build_approvals_chart(letter: LayoutContext, summary: Mapping[str, Any], na
         needed=needed,
         roll=int(letter.record["quorum"]["tally"]["roll"]),
     )
-    words = ApprovalCaptions(
+    captions = ApprovalCaptions(
         approvals=f"{multilingual_label('tally_approved', languages)} {approved}",
         quorum=f"{multilingual_label('picture_quorum_line', languages)} {needed}",
         deadline=f"{multilingual_label('picture_deadline', languages)} {day(deadline)}",
@@ -177,9 +177,11 @@ def _build_approvals_chart(letter: LayoutContext, summary: Mapping[str, Any], na
     )
     daily_counts = "; ".join(f"{day(at)}: {count}" for at, count in _get_daily_counts(changes))
     chart_labels = _build_chart_labels(
-        letter, name, f"{daily_counts}. {words.deadline}" + (f". {words.quorum}" if needed else "")
+        letter, name, f"{daily_counts}. {captions.deadline}" + (f". {captions.quorum}" if needed else "")
     )
-    return timelines.draw_approvals_over_time(approvals, said=chart_labels, words=words, width=_CHART_WIDTH)
+    return timelines.draw_approvals_over_time(
+        approvals, said=chart_labels, words=captions, width=_CHART_WIDTH
+    )
 
 
 def _get_daily_counts(changes: list[tuple[datetime, int]]) -> list[tuple[datetime, int]]:

@@ -380,11 +380,11 @@ class PageDecorator:
         with sheet.artifact("Pagination"):
             key = ("draft" if letter.draft else "rehearsal") + ("_banner" if letter.layout >= 5 else "")
             notice = multilingual_label(key, letter.languages, "  ")
-            words = "   ".join((*letter.watermarks, notice))
-            size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(words) * 8.5 / 1000))
+            footer_text = "   ".join((*letter.watermarks, notice))
+            size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(footer_text) * 8.5 / 1000))
             rgb = format_rgb(ALARM)
             sheet.put(f"{rgb} RG 0.8 w {letter.frame.left:.2f} {high - 36:.2f} {WIDTH:.2f} 17 re S")
-            sheet.draw_text(wide / 2, high - 31, words, size, style=style, align="centre", colour=ALARM)
+            sheet.draw_text(wide / 2, high - 31, footer_text, size, style=style, align="centre", colour=ALARM)
 
 
 def truncate_line(text: str, width: float, size: float) -> str:
@@ -456,7 +456,7 @@ def get_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str,
 
 def build_details_table(letter: LayoutContext, title: str, shown: Sequence[tuple[str, str]]) -> TableBlock:
     """Build a table of (name, value) rows, skipping empty values. *title* is a label key."""
-    look = PdfTableStyle(
+    table_style = PdfTableStyle(
         get_sans_family(letter.main_language),
         get_serif_family(letter.main_language, bold=True),
         size=7.8,
@@ -464,15 +464,19 @@ def build_details_table(letter: LayoutContext, title: str, shown: Sequence[tuple
         pad=1.8,
         gutter=6,
     )
-    available = (_LABEL_WIDTH - look.gutter) * 1000 / look.size
+    available = (_LABEL_WIDTH - table_style.gutter) * 1000 / table_style.size
 
     def label(name: str) -> str:
         """Split a bilingual label over two lines if it does not fit on one."""
-        return name if look.style.width(name.replace("\n", " ")) <= available else name.replace(" / ", "\n")
+        return (
+            name
+            if table_style.style.width(name.replace("\n", " ")) <= available
+            else name.replace(" / ", "\n")
+        )
 
     rows: list[PdfRow] = [[label(name), value] for name, value in shown if value]
     columns = [
         PdfColumn(multilingual_label(title, letter.languages), _LABEL_WIDTH, "left", GREY),
         PdfColumn("", WIDTH - _LABEL_WIDTH),
     ]
-    return TableBlock(columns, rows, look, before=4)
+    return TableBlock(columns, rows, table_style, before=4)

@@ -256,10 +256,10 @@ def _add_optional_parts(
 ) -> None:
     """Add the keys that only some letters have. An annexed translation also changes the languages' order."""
     if letter.coalition is not None:
-        words = coalition.get_industry_labels(
+        industry_labels = coalition.get_industry_labels(
             (signatory.category for signatory in signatories), letter.languages
         )
-        record["coalition"] = {**letter.coalition, "words": words}
+        record["coalition"] = {**letter.coalition, "words": industry_labels}
     if dates := format_local_dates(date.fromisoformat(letter.date), letter.languages):
         record["dates"] = dates
     if letter.order["rule"] == "category" and any(signatory.category for signatory in signatories):

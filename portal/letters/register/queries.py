@@ -173,12 +173,15 @@ def _build_related_letter(session: Session, row: Issue, edition: str) -> Related
 
 
 def _iter_signatory_statuses(
-    row: Issue, projection: Mapping[str, Any], gone: Mapping[str, datetime], removed: Mapping[str, datetime]
+    row: Issue,
+    projection: Mapping[str, Any],
+    withdrawn: Mapping[str, datetime],
+    removed: Mapping[str, datetime],
 ) -> Iterator[SignatoryStatus]:
     # Only the full record maps lines to members. It is large, so load it only when needed.
     member_ids = (
         {signatory["signoff"]: signatory["member"] for signatory in list_all_named(row.record)}
-        if gone or removed
+        if withdrawn or removed
         else {}
     )
     for signatory in list_all_named(projection):
@@ -187,11 +190,11 @@ def _iter_signatory_statuses(
         if member in removed:
             yield SignatoryStatus(None, unnamed_at=removed[member])
         else:
-            logo = None if member in gone else signatory.get("logo")
+            logo = None if member in withdrawn else signatory.get("logo")
             yield SignatoryStatus(
                 signatory["names"],
                 bool(signatory.get("recorded")),
-                gone.get(member),
+                withdrawn.get(member),
                 logo=logo,
                 location=signatory.get("location"),
                 is_issuer=signatory.get("issuer", False),

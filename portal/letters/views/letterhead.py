@@ -67,13 +67,13 @@ def head() -> ResponseReturnValue:
             )
             return flash_and_redirect(msg("Letterhead saved."), "letters.head")
     association = db.fetch(members.get_association)
-    pictures = association.images
+    images = association.images
     page = render_template(
         "letters/head.html",
         form=form,
         problems=form.problems,
-        images=pictures,
-        shown=letterhead.describe_letterhead_preview(pictures),
+        images=images,
+        shown=letterhead.describe_letterhead_preview(images),
     )
     return page, form.status_code
 

@@ -164,7 +164,7 @@ def _render_issue_page(
         for edition in issue.editions
         if db.read(service.may_read_edition, act, issue_id, edition.edition)
     ]
-    gone, holds = (
+    departed, holds = (
         db.read(withdrawals.list_withdrawal_details, act, issue_id=issue_id) if act.is_staff else ((), True)
     )
     if act.may(Permission.letter_withdraw) and (
@@ -181,7 +181,7 @@ def _render_issue_page(
         withdraw=form,
         problems=problems,
         error=error,
-        departed=gone,
+        departed=departed,
         holds=holds,
         **(_get_addenda_context(issue_id) if issue.editions else {}),
     )

@@ -136,17 +136,17 @@ def _draw_stack(
     stack: StackedBar, x: float, y: float, available: float, longest: int, tall: float
 ) -> list[Shape]:
     drawn: list[Shape] = []
-    for look, part in zip(SEGMENT_STYLES, stack.parts, strict=False):
+    for style, part in zip(SEGMENT_STYLES, stack.parts, strict=False):
         wide = part / longest * available
-        drawn += draw_bar(look, x, y, wide, tall)
+        drawn += draw_bar(style, x, y, wide, tall)
         text = str(part)
         need = estimate_text_width(text) + 6
         if part and wide >= need:
             middle = x + wide / 2
-            if look != "have":
+            if style != "have":
                 drawn.append(ChartRect("plate", middle - need / 2, y + 3, need, tall - 6))
             drawn.append(
-                ChartText("on" if look == "have" else "value", middle, y + tall / 2 + 4.5, text, "middle")
+                ChartText("on" if style == "have" else "value", middle, y + tall / 2 + 4.5, text, "middle")
             )
         x += wide
     drawn.append(ChartText("value", x + 8, y + tall / 2 + 4.5, str(stack.total)))

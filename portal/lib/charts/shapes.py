@@ -250,15 +250,15 @@ def draw_legend(entries: Sequence[tuple[str, str]], width: float) -> tuple[tuple
     """Lay out a legend of (look, text) entries in as many rows as needed. Return it and its height."""
     shapes: list[Shape] = []
     x, y = 0.0, 0.0
-    for look, caption in entries:
+    for style, caption in entries:
         text = truncate_to_width(caption, width - 24)
         entry_width = estimate_text_width(text) + 24
         if x and x + entry_width > width:
             x, y = 0.0, y + CHART_LINE_HEIGHT + 3
-        if look == "need":
+        if style == "need":
             shapes.append(Polyline("need", (((x + 8, y + 1), (x + 8, y + 15)),)))
         else:
-            shapes += draw_bar(look, x + 0.5, y + 2.5, 16, 11)
+            shapes += draw_bar(style, x + 0.5, y + 2.5, 16, 11)
         shapes.append(ChartText("label", x + 22, y + 12.5, text))
         x += entry_width + 18
     return tuple(shapes), (y + CHART_LINE_HEIGHT + 9 if entries else 0.0)

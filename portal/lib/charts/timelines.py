@@ -186,8 +186,8 @@ def _segment_bounds(a: Point, b: Point) -> Area:
     return min(a[0], b[0]) - 2, min(a[1], b[1]) - 2, max(a[0], b[0]) + 2, max(a[1], b[1]) + 2
 
 
-def _horizontal_line(frame: _PlotArea, y: float, look: str) -> Polyline:
-    return Polyline(look, (((frame.left, y), (frame.right, y)),))
+def _horizontal_line(frame: _PlotArea, y: float, style: str) -> Polyline:
+    return Polyline(style, (((frame.left, y), (frame.right, y)),))
 
 
 def _draw_grid(steps: Sequence[int], frame: _PlotArea) -> list[Shape]:
@@ -274,9 +274,9 @@ def _draw_stages_horizontally(
     most = max(map(len, lines), default=0)
     for stage, x, label_lines in zip(stages, positions, lines, strict=True):
         shapes += _draw_marker(stage, x, y)
-        look = "value" if stage.here else "label"
+        style = "value" if stage.here else "label"
         shapes += [
-            ChartText(look, x, y + 32 + n * CHART_LINE_HEIGHT, line, "middle")
+            ChartText(style, x, y + 32 + n * CHART_LINE_HEIGHT, line, "middle")
             for n, line in enumerate(label_lines)
         ]
         if stage.when:
@@ -295,9 +295,11 @@ def _draw_stages_vertically(stages: Sequence[StageMarker], labels: ChartLabels, 
     for stage in stages:
         positions.append(y)
         marks += _draw_marker(stage, 14, y)
-        look = "value" if stage.here else "label"
+        style = "value" if stage.here else "label"
         lines = wrap_label(stage.label, width - 36, 2)
-        shapes += [ChartText(look, 36, y + 4.5 + n * CHART_LINE_HEIGHT, line) for n, line in enumerate(lines)]
+        shapes += [
+            ChartText(style, 36, y + 4.5 + n * CHART_LINE_HEIGHT, line) for n, line in enumerate(lines)
+        ]
         y += len(lines) * CHART_LINE_HEIGHT
         if stage.when:
             shapes.append(ChartText("label", 36, y + 4.5, truncate_to_width(stage.when, width - 36)))

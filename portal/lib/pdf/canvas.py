@@ -57,7 +57,7 @@ class PdfCanvas:
         self._contents: list[bytes] = []  # Compressed per page, as there may be thousands.
         self._identity = hashlib.sha256()
         self._attachments: list[PdfAttachment] = []
-        self._pictures: dict[str, PdfImage] = {}
+        self._images: dict[str, PdfImage] = {}
         self._shown: dict[int, set[str]] = {}
 
     # --- Drawing ---
@@ -118,7 +118,7 @@ class PdfCanvas:
         *part* selects the vertical slice to show, as two fractions of the height measured from the top.
         """
         key = picture.digest
-        self._pictures[key] = picture
+        self._images[key] = picture
         self._shown.setdefault(self.page, set()).add(key)
         top, bottom = part
         whole = height / (bottom - top)
@@ -180,7 +180,7 @@ class PdfCanvas:
             page.__NoDefault__ = [*page.__NoDefault__, "StructParents", "Tabs"]
             page.Trans = None  # ReportLab would write an empty transition, which PDF/A does not allow.
             page.Contents = document.Reference(PdfStream(deflated, content, packed=False))
-        drawn = {key: document.Reference(image.stream()) for key, image in sorted(self._pictures.items())}
+        drawn = {key: document.Reference(image.stream()) for key, image in sorted(self._images.items())}
         for number, keys in self._shown.items():
             page = document.idToObject[f"Page{number}"]
             page.hasImages = True

@@ -236,9 +236,9 @@ class _MemberIndex:
         if self.lookup_count > MAX_SUGGESTION_LOOKUPS:
             return ()
         # Match part of a name, in any script or variant character form.
-        words = normalization.parse_search_query(typed[:200])
+        terms = normalization.parse_search_query(typed[:200])
         query = sa.select(Member).where(
-            Member.left_at.is_(None), db.search_condition(Member.search_key, words or ((),))
+            Member.left_at.is_(None), db.search_condition(Member.search_key, terms or ((),))
         )
         matches = [
             member_view(row) for row in self.session.scalars(query.order_by(Member.id).limit(MAX_SUGGESTIONS))

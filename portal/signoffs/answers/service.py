@@ -290,18 +290,18 @@ def _select_signed(
     session: Session, act: Actor, row: Round, answered: list[tuple[RollEntry, SignoffView]]
 ) -> list[tuple[RollEntry, SignoffView]]:
     """Return the answers that still support the numbered letter. Raise `Conflict` if none does."""
-    gone = {withdrawal.member_id for withdrawal in tally.list_late_withdrawals(session, row.id)}
+    withdrawn_ids = {withdrawal.member_id for withdrawal in tally.list_late_withdrawals(session, row.id)}
     signed = [
         (line, answer)
         for line, answer in answered
-        if line.member_id not in gone
+        if line.member_id not in withdrawn_ids
         and tally.filter_approvals(
             row.rule, tally.get_member_signoff(session, row.id, line.member_id, act.at)
         )
     ]
     if signed:
         return signed
-    if any(line.member_id in gone for line, _ in answered):
+    if any(line.member_id in withdrawn_ids for line, _ in answered):
         raise Conflict(msg("Your company has already withdrawn from this letter."))
     raise Conflict(msg("Your company has no signature to withdraw from this letter."))
 

@@ -161,12 +161,12 @@ def _require_recordable(
     act: Actor,
     view: RoundView,
     member_id: str,
-    heard: OfflineAnswerSource,
+    source: OfflineAnswerSource,
     shown: DisplayedDigests,
 ) -> None:
     require_open(view, act)
     require_current(view, get_current_submission(session, view.campaign_id, member_id), shown)
-    _require_nothing_newer(session, view.id, member_id, heard.at)
+    _require_nothing_newer(session, view.id, member_id, source.at)
     if any(answer.state == "waiting" for answer in load_offline_answers(session, view.id, member_id)):
         raise Conflict(
             msg(
@@ -177,11 +177,11 @@ def _require_recordable(
 
 @contextmanager
 def _report_with_source_errors(
-    act: Actor, view: RoundView, heard: OfflineAnswerSource, uploads: Sequence[members.EvidenceUpload]
+    act: Actor, view: RoundView, source: OfflineAnswerSource, uploads: Sequence[members.EvidenceUpload]
 ) -> Iterator[None]:
     """Raise a single `ValidationError` with the block's problems and those of the source and evidence."""
     problems = [
-        *validate_answer_source(heard, opened_at=view.opened_at, now=act.at),
+        *validate_answer_source(source, opened_at=view.opened_at, now=act.at),
         *validate_evidence_files([(upload.name, upload.data) for upload in uploads]),
     ]
     try:
@@ -192,12 +192,12 @@ def _report_with_source_errors(
         raise ValidationError(problems)
 
 
-def _serialize_source(heard: OfflineAnswerSource) -> dict[str, str]:
+def _serialize_source(source: OfflineAnswerSource) -> dict[str, str]:
     return {
-        "name": heard.name.strip(),
-        "office": heard.office.strip(),
-        "channel": str(heard.channel),
-        "at": format_evidence_time(heard.at),
+        "name": source.name.strip(),
+        "office": source.office.strip(),
+        "channel": str(source.channel),
+        "at": format_evidence_time(source.at),
     }
 
 

@@ -187,14 +187,14 @@ class _GroupedVotes:
     votes: Mapping[str, VoteChoice]
 
     @cached_property
-    def _by_voice(self) -> Mapping[VoteChoice | None, list[Voter]]:
+    def _by_choice(self) -> Mapping[VoteChoice | None, list[Voter]]:
         groups: dict[VoteChoice | None, list[Voter]] = defaultdict(list)
         for voter in self.roll:
             groups[self.votes.get(voter.member_id)].append(voter)
         return groups
 
     def voters(self, *voices: VoteChoice | None) -> tuple[Voter, ...]:
-        return tuple(chain.from_iterable(self._by_voice[voice] for voice in voices))
+        return tuple(chain.from_iterable(self._by_choice[voice] for voice in voices))
 
     @cached_property
     def approving(self) -> tuple[Voter, ...]:

@@ -105,7 +105,7 @@ class _ShortfallSolver:
 
     def bounds(self, way: Sequence[Json]) -> ApprovalShortfall | None:
         """Return bounds on the approvals needed to meet every condition in *way*, or None if impossible."""
-        first = self._needed(way)
+        first = self._find_required(way)
         if first is None:
             return None
         needed, short = first
@@ -116,11 +116,11 @@ class _ShortfallSolver:
         ]
         sums = [total for total in sums if total.missing > 0]
         if not sums:
-            certain = len(self._in_order(needed, short, {})[1])
+            certain = len(self._order_candidates(needed, short, {})[1])
             return ApprovalShortfall(certain, certain)
         least, most = 0, len(self.helpers)
-        for contributions in (*(total.brings for total in sums), self._together(sums)):
-            order, forced = self._in_order(needed, short, contributions)
+        for contributions in (*(total.brings for total in sums), self._score_candidates(sums)):
+            order, forced = self._order_candidates(needed, short, contributions)
             enough = [
                 _find_shortest_prefix(order, len(forced), [total])
                 for total in sums
@@ -132,7 +132,7 @@ class _ShortfallSolver:
             most = min(most, _find_shortest_prefix(order, len(forced), sums) or most)
         return ApprovalShortfall(least, most)
 
-    def _needed(self, way: Sequence[Json]) -> tuple[set[str], dict[str, int]] | None:
+    def _find_required(self, way: Sequence[Json]) -> tuple[set[str], dict[str, int]] | None:
         """Return the required members and each category's shortfall, or None if they cannot be met."""
         helpers = {voter.member_id for voter in self.helpers}
         approving = {voter.member_id for voter in self.approving}
@@ -147,14 +147,14 @@ class _ShortfallSolver:
                 short[category] = max(short.get(category, 0), condition["at_least"] - have)
                 if short[category] > sum(voter.category == category for voter in self.helpers):
                     return None
-            elif condition["kind"] == "declines_at_most" and not self._holds(condition):
+            elif condition["kind"] == "declines_at_most" and not self._is_met(condition):
                 return None  # Further approvals cannot reduce the number of declines.
         return (needed, short) if needed <= helpers else None
 
-    def _holds(self, condition: Json) -> bool:
+    def _is_met(self, condition: Json) -> bool:
         return evaluate_quorum({**self.rule, "condition": condition}, self.voters, self.votes).reached
 
-    def _in_order(
+    def _order_candidates(
         self, needed: set[str], short: Mapping[str, int], brings: Mapping[str, int]
     ) -> tuple[list[str], list[str]]:
         """Return all candidates in greedy order, and separately the forced ones that lead that order.
@@ -204,7 +204,7 @@ class _ShortfallSolver:
         missing = part.numerator * size(base) - part.denominator * size(self.approving)
         return _Requirement(brings, missing + ("more_than" in condition))
 
-    def _together(self, sums: Sequence[_Requirement]) -> dict[str, int]:
+    def _score_candidates(self, sums: Sequence[_Requirement]) -> dict[str, int]:
         """Score each candidate by the fraction of each sum's shortfall that it covers, added together."""
         return {
             voter.member_id: sum(

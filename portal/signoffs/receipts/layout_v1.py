@@ -219,7 +219,7 @@ def _build_table(title_key: str, rows: Iterable[_Row], wording: Wording) -> Tabl
         for key, value in rows
         if value
     ]
-    look = PdfTableStyle(
+    table_style = PdfTableStyle(
         get_sans_family(language),
         get_serif_family(language, bold=True),
         size=8.2,
@@ -228,7 +228,11 @@ def _build_table(title_key: str, rows: Iterable[_Row], wording: Wording) -> Tabl
         gutter=8,
     )
     return TableBlock(
-        [PdfColumn(title, 134, "left", GREY), PdfColumn("", WIDTH - 134)], cells, look, before=10, after=4
+        [PdfColumn(title, 134, "left", GREY), PdfColumn("", WIDTH - 134)],
+        cells,
+        table_style,
+        before=10,
+        after=4,
     )
 
 

@@ -65,13 +65,13 @@ def describe_address_uses(
 ) -> list[LazyMessage]:
     """Return a sentence for each other company that *email* signs this letter for, or is the contact of."""
     require_permission(act, Permission.round_remind)
-    key, asked = address_key(email), list_letter_requests(session, act, letter_id=letter_id)
+    key, requests_by_member = address_key(email), list_letter_requests(session, act, letter_id=letter_id)
     sentences = []
     for member in members.list_members(session, act):
         if member.id == member_id:
             continue
         values = {"email": email, "company": LocalizedName("—", names=member.names)}
-        if member.id in asked and address_key(asked[member.id].email) == key:
+        if member.id in requests_by_member and address_key(requests_by_member[member.id].email) == key:
             sentences.append(msg("%(email)s is also the signer for %(company)s.", **values))
         elif address_key(member.contact_email) == key:
             sentences.append(msg("%(email)s is the contact address of %(company)s.", **values))

@@ -43,12 +43,12 @@ def build_roll(
     """
     states = {"joined", "invited"} if include_invited else {"joined"}
     signed = set(letter.supplements.signed if letter.supplements else ())
-    asked = {
+    participant_ids = {
         participant.member_id
         for participant in campaigns.list_participants(session, letter.campaign_id)
         if participant.state in states
     }
-    return build_roll_lines(session, letter.campaign_id, sorted({*asked, *also} - signed))
+    return build_roll_lines(session, letter.campaign_id, sorted({*participant_ids, *also} - signed))
 
 
 def build_roll_lines(session: Session, campaign_id: str, member_ids: Iterable[str]) -> tuple[RollLine, ...]:

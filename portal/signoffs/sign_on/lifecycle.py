@@ -65,9 +65,9 @@ def purge_requests(session: Session, act: Actor, *, kept: timedelta) -> int:
     return len(session.scalars(deleted).all())
 
 
-def _is_expired(act: Actor, kept: timedelta) -> sa.ColumnElement[bool]:
+def _is_expired(act: Actor, retention: timedelta) -> sa.ColumnElement[bool]:
     is_old = SignOnRequest.created_at <= act.at - _UNCONFIRMED_LIFETIME
-    return (is_old & SignOnRequest.confirmed_at.is_(None)) | (SignOnRequest.decided_at <= act.at - kept)
+    return (is_old & SignOnRequest.confirmed_at.is_(None)) | (SignOnRequest.decided_at <= act.at - retention)
 
 
 def list_applicants(session: Session) -> list[RequestedPerson]:

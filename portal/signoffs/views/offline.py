@@ -91,18 +91,18 @@ def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
     if redirect := _submit(form, round_id, member_id):
         return redirect
     view = db.read(service.get_round, act, round_id=round_id)
-    line, refusal = _get_roll_line(round_id, member_id), None
+    line, error_message = _get_roll_line(round_id, member_id), None
     try:
         db.fetch(get_withdrawable_approval, view, member_id)
     except Conflict as error:
-        refusal = error.sentence
+        error_message = error.sentence
     keeps_quorum = db.fetch(tally.is_quorum_met_without, round_id, {member_id}, act.at)
     form.key.data = form.key.data or new_id()
     page = render_template(
         "signoffs/record_withdrawal.html",
         round=view,
         line=line,
-        error=refusal,
+        error=error_message,
         loses_quorum=not view.accepts_answers(act.at) and not keeps_quorum,
         form=form,
         problems=form.problems,

@@ -63,7 +63,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
                 reason=form.reason.data or "",
             )
             return flash_and_redirect(msg("Signature voided."), "signoffs.show", round_id=round_id)
-    refusal, replaced, keeps_quorum = db.fetch(
+    error_message, replaced, keeps_quorum = db.fetch(
         lambda session: (
             service.get_void_error(session, view, approval),
             find_replaced_answer(session, approval),
@@ -74,7 +74,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
         "signoffs/void.html",
         round=view,
         approval=approval,
-        error=refusal,
+        error=error_message,
         replaced=replaced,
         is_open=view.accepts_answers(act.at),
         keeps_quorum=keeps_quorum,

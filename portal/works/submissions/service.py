@@ -325,13 +325,13 @@ def get_submission_page(
     get_readable_submission(
         session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
     )
-    words = normalization.parse_search_query(search) or ((),) if search.strip() else ()
-    matching = _select_numbers(submission_id, words, kind, only)
+    terms = normalization.parse_search_query(search) or ((),) if search.strip() else ()
+    matching = _select_numbers(submission_id, terms, kind, only)
     total = session.scalar(sa.select(sa.func.count()).select_from(matching.subquery())) or 0
     pages = max(1, -(-total // SUBMISSION_PAGE_SIZE))
     page = min(max(1, page), pages)
     order = works_order_by(SubmittedWork, SubmittedText.sorted_by, sort, descending=descending)
-    query = _select_numbers(submission_id, words, kind, only, texts=sort == "title").order_by(*order)
+    query = _select_numbers(submission_id, terms, kind, only, texts=sort == "title").order_by(*order)
     numbers = session.scalars(
         query.limit(SUBMISSION_PAGE_SIZE).offset((page - 1) * SUBMISSION_PAGE_SIZE)
     ).all()

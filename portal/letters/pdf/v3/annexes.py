@@ -40,7 +40,7 @@ from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfRow
 # Above this many rows, the schedule is tagged for screen readers by page instead of by cell. A structure
 # element for every cell would make the file several times larger than its text.
 _TAGGED_ROWS = 300
-_PICTURE = (240.0, 135.0)
+_IMAGE = (240.0, 135.0)
 """Maximum size of an exhibit's image in points, so that three fit on a page with their text."""
 
 
@@ -220,7 +220,7 @@ def layout_exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[
 
 
 def build_exhibit_image(
-    letter: LayoutContext, exhibit: Mapping[str, Any], box: tuple[float, float] = _PICTURE
+    letter: LayoutContext, exhibit: Mapping[str, Any], box: tuple[float, float] = _IMAGE
 ) -> DrawingBlock:
     """Build the exhibit's image with a thin border."""
     wide, high = fit_image_size(exhibit["picture"], *box)

@@ -111,8 +111,8 @@ class ParagraphBuilder:
         if all(span.kind is SpanKind.words for span in parsed):
             return build_paragraph("".join(span.text for span in parsed), self.language, **options)
         pieces = [piece for n, span in enumerate(parsed) for piece in self._pieces(span, parsed[:n])]
-        words = "".join(piece.text for piece in pieces)
-        return build_paragraph(words, self.language, of=RichTextBlock, pieces=pieces, **options)
+        plain_text = "".join(piece.text for piece in pieces)
+        return build_paragraph(plain_text, self.language, of=RichTextBlock, pieces=pieces, **options)
 
     def _pieces(self, span: Span, before: Sequence[Span]) -> Iterator[TextSpan]:
         if span.kind is SpanKind.words:

@@ -99,16 +99,16 @@ def _build_names_table(letter: LayoutContext, named: list[Mapping[str, Any]]) ->
     ]
     style, bold = get_serif_family(letter.main_language), get_serif_family(letter.main_language, bold=True)
     continued = multilingual_label("continued", languages, " ") if under else ""
-    look = PdfTableStyle(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
+    table_style = PdfTableStyle(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
     if len(named) > _SMALL_FONT_THRESHOLD:
-        look = replace(look, size=8.2, leading=10.6, pad=1.7)
+        table_style = replace(table_style, size=8.2, leading=10.6, pad=1.7)
     if letter.record["layout"] >= 4 and all(
         len(set(signatory["names"].values())) == 1 for signatory in named
     ):
         across = 2 if len(named) > _MAX_SINGLE_COLUMN else 1
         name = PdfColumn(multilingual_label("name", languages), WIDTH / across - columns[0].width)
         columns, rows = [columns[0], name] * across, list(_arrange_in_columns(rows, across))
-    return TableBlock(columns, rows, look, before=10, after=4)
+    return TableBlock(columns, rows, table_style, before=10, after=4)
 
 
 def _arrange_in_columns(

@@ -90,13 +90,13 @@ def _get_proof_statements(letter: LayoutContext, language: str) -> list[str]:
     """Return the paragraphs on what is and is not proved, claiming only what this seal provides."""
     association = letter.get_localized(letter.record["association"]["names"], language)
     seal = letter.record.get("seal") or {}
-    words = [label("proves", language, association=association), label("proves_not", language)]
+    explanations = [label("proves", language, association=association), label("proves_not", language)]
     if letter.rehearsal:
-        words.insert(0, label("rehearsal", language))
+        explanations.insert(0, label("rehearsal", language))
     notes = [label("proves_self_made", language)] if seal.get("self_made") else []
     notes.append(label("proves_time" if seal.get("timestamped") else "proves_no_time", language))
     joint = "" if language == "ja" else " "
-    return [*words, joint.join(notes)]
+    return [*explanations, joint.join(notes)]
 
 
 def build_qr_code(letter: LayoutContext) -> DrawingBlock:

@@ -41,9 +41,9 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "sha256": {"en": "SHA-256 hash value", "ja": "ハッシュ値"},
     "listed": {"en": "Annex {annex}, No. {number}", "ja": "別紙{annex}・番号{number}"},
 }
-_PICTURE: Final = (280.0, 118.0)
+_IMAGE: Final = (280.0, 118.0)
 """Maximum size of an image in points, so that two bilingual exhibits fit on a page."""
-_LARGE_PICTURE: Final = (WIDTH, 254.0)
+_LARGE_IMAGE: Final = (WIDTH, 254.0)
 """The same from layout 6: a video frame fills the width of the text, so that its details can be compared."""
 _SIZE: Final = 8.3
 _GUTTER: Final = 9.0
@@ -89,7 +89,7 @@ def _layout_exhibit(
     for language, text in letter.list_translations(exhibit.get("title")):
         yield build_paragraph(text, language, after=1.0, keep=True)
     if exhibit.get("picture"):
-        yield build_exhibit_image(letter, exhibit, _PICTURE if letter.layout < 6 else _LARGE_PICTURE)
+        yield build_exhibit_image(letter, exhibit, _IMAGE if letter.layout < 6 else _LARGE_IMAGE)
     for language, text in letter.list_translations(exhibit.get("note")):
         yield build_paragraph(text, language, size=9.5, after=1.0, keep=True)
     for language in letter.label_languages if exhibit.get("addressee_only") else ():

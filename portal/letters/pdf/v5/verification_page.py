@@ -272,11 +272,13 @@ def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
         ("fingerprint", seal.get("fingerprint")),
     ]
     family = get_sans_family(first)
-    look = PdfTableStyle(family, get_serif_family(first, bold=True), size=8, leading=10, pad=1.6, gutter=6)
+    table_style = PdfTableStyle(
+        family, get_serif_family(first, bold=True), size=8, leading=10, pad=1.6, gutter=6
+    )
 
     def format_label(key: str) -> str:
         line = _join_languages(letter, key, " / ")
-        fits = family.width(line) * look.size / 1000 <= _LABEL_WIDTH - look.gutter
+        fits = family.width(line) * table_style.size / 1000 <= _LABEL_WIDTH - table_style.gutter
         return line if fits else _join_languages(letter, key, "\n")
 
     rows: list[PdfRow] = [[format_label(key), str(value)] for key, value in fields if value]
@@ -284,4 +286,4 @@ def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
         PdfColumn(_join_languages(letter, "particulars", " / "), _LABEL_WIDTH, "left", GREY),
         PdfColumn("", WIDTH - _LABEL_WIDTH),
     ]
-    return TableBlock(columns, rows, look, before=before, after=4)
+    return TableBlock(columns, rows, table_style, before=before, after=4)

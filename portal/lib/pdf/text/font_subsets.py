@@ -76,7 +76,7 @@ class DocumentFonts:
         # Words recur. The cache is per document, because the codes are.
         self._shown = lru_cache(2048)(self._show)
 
-    def _of(self, face: FontFace) -> _FontUsage:
+    def _get_usage(self, face: FontFace) -> _FontUsage:
         usage = self._used.get(face.name)
         if usage is None:
             usage = self._used[face.name] = _FontUsage(face, f"F{len(self._used) + 1}")
@@ -90,7 +90,7 @@ class DocumentFonts:
         return " ".join([self._shown(run, size, extra) for run in runs])
 
     def _show(self, run: GlyphRun, size: float, extra: float) -> str:
-        used = self._of(run.face)
+        used = self._get_usage(run.face)
         operators = [f"/{used.name} {size:g} Tf"]
         if self._version is Typesetter.V1:
             # Without a separator, two adjustments in a row merge into one number and displace the rest of
@@ -115,14 +115,14 @@ class DocumentFonts:
         Its result starts with a space or is empty.
         """
         if (style, size) not in self._pens:
-            self._pens[style, size] = self._pen(style, size)
+            self._pens[style, size] = self._build_text_writer(style, size)
         return self._pens[style, size]
 
-    def _pen(self, style: FontFamily, size: float) -> Callable[[str], str]:
+    def _build_text_writer(self, style: FontFamily, size: float) -> Callable[[str], str]:
         def learn(char: str) -> tuple[_FontUsage, str, str]:
             """Return the character's font, its code, and its code preceded by a font switch."""
             face, glyph = style.plain(char)
-            used = self._of(face)
+            used = self._get_usage(face)
             code = used.code(glyph)
             return used, code, f"> Tj /{used.name} {size:g} Tf <{code}"
 
