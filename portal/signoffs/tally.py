@@ -413,7 +413,7 @@ def _compute_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
 def _require_any_signature(
     session: Session, row: Round, at: datetime, verdict: Verdict, withdrawn_ids: Collection[str] = ()
 ) -> Verdict:
-    """Under "no minimum", fail *verdict* until a member or a supporter that is not *withdrawn_ids* has signed."""
+    """Under "no minimum", fail *verdict* until a member, or a supporter who has not withdrawn, has signed."""
     if (
         row.rule["condition"] != NO_MINIMUM
         or verdict.tally.approved

@@ -77,8 +77,8 @@ def test_glossary_terms_used_in_templates_exist():
     named = set()
     for path in (ROOT / "templates").rglob("*.html"):
         source = path.read_text("utf-8")
-        named |= set(re.findall(r'ui\.word\("([^"]+)"', source))
-        for group in re.findall(r"ui\.explained\(\[([^\]]*)\]", source):
+        named |= set(re.findall(r'ui\.glossary_link\("([^"]+)"', source))
+        for group in re.findall(r"ui\.glossary_links\(\[([^\]]*)\]", source):
             named |= set(re.findall(r'"([^"]+)"', group))
     assert {"mandate", "reservation", "countersignature", "digest", "submission", "seal", "log"} <= named
     assert named <= {entry.id for entry in glossary.load_glossary("en")}

@@ -226,9 +226,7 @@ def new_address(token: str) -> ResponseReturnValue:
             )
             store_session_token(grant.token)
             return flash_and_redirect(msg("Email address changed."), "identity.account")
-    page = render_template(
-        "identity/new_address.html", form=form, problems=form.problems, email=email, token=token
-    )
+    page = render_template("identity/new_address.html", form=form, problems=form.problems, email=email)
     return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
 
 

@@ -60,7 +60,7 @@ def authorities() -> ResponseReturnValue:
     """List the claims that await verification."""
     act = current_actor()
     claims = db.read(members.list_pending_claims, act)
-    return render_template("members/authorities.html", claims=claims, act=act, kinds=members.KIND_LABELS)
+    return render_template("members/authorities.html", claims=claims, kinds=members.KIND_LABELS)
 
 
 def _build_claim_forms(claim: members.ClaimView, submitted: Form | None) -> dict[str, Form]:

@@ -149,7 +149,6 @@ def seat(seat_id: str) -> ResponseReturnValue:
         seat=view,
         problems=sent.problems,
         claims=db.read(members.list_seat_claims, act, seat_id=seat_id),
-        kinds=members.KIND_LABELS,
         act=act,
         last=db.fetch(members.is_last_manager, seat_id),
         successor=db.read(members.get_pending_successor, act, seat_id=seat_id),

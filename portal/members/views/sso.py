@@ -90,7 +90,6 @@ def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
         member=member,
         problems=form.problems,
         presets=identity.PRESETS,
-        loopback=current_sso_config().reach.loopback,
     )
     return page, form.status_code
 

@@ -106,16 +106,16 @@ def _build_sample_redline() -> list[Any]:
     ]
     second = [_RedlineSpan("Please answer "), _RedlineSpan("by 18 December 2026", "added"), _RedlineSpan(".")]
     return [
-        SimpleNamespace(kind="subject", shown=first),
-        SimpleNamespace(kind="paragraph", shown=second),
+        SimpleNamespace(kind="subject", displayed_pieces=first),
+        SimpleNamespace(kind="paragraph", displayed_pieces=second),
         SimpleNamespace(
             kind="paragraph",
-            shown=[
+            displayed_pieces=[
                 _RedlineSpan("We are ready to talk "),
                 _RedlineSpan("at any time", emphasis=True),
                 _RedlineSpan("."),
             ],
-            told=gettext("Previously demand %(n)s.", n=2),
+            note=gettext("Previously demand %(n)s.", n=2),
         ),
     ]
 
@@ -163,12 +163,12 @@ def _build_sample_task(steps: list[LazyMessage]) -> Any:
         is_open=True,
         steps=task_steps,
         step=1,
-        current=task_steps[1],
+        current_step=task_steps[1],
         done=12_000,
         total=20_000,
         percent=44,
-        left=msg("less than a minute"),
-        is_quiet=lambda _now: True,
+        time_left=msg("less than a minute"),
+        is_stalled=lambda _now: True,
         said=msg_plural("%(n)s row will be skipped.", "%(n)s rows will be skipped.", 3),
     )
 

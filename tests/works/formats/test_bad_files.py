@@ -299,7 +299,7 @@ def test_bad_file_is_rejected_with_reason_within_resource_limits(case, cost):
 @pytest.mark.asvs("5.2.1", "15.2.2")
 def test_sandbox_limits_contain_workbook_that_evades_size_check(monkeypatch):
     """With the size check disabled, only the child process dies and the caller gets an error message."""
-    blind = "from sandbox.main import main; from sandbox.sheet_bounds import SheetExtent; SheetExtent.look = lambda *_: None;"
+    blind = "from sandbox.main import main; from sandbox.sheet_bounds import SheetExtent; SheetExtent.scan_chunk = lambda *_: None;"
     assert "from sandbox.main import main;" in workbook_reader.SANDBOX_BOOTSTRAP
     monkeypatch.setattr(
         workbook_reader,
