@@ -97,7 +97,8 @@ def build_openapi_document() -> Json:
                 "Manage members, letters and signing rounds. Signing is not available through the API. "
                 "A vote, or round, collects the members' signatures on one revision of a letter, and "
                 "its roll is the list of members that may sign. A seat is a user's roles at one member "
-                "or at the association."
+                "or at the association. An issued letter has up to two editions: `addressee`, which is sent "
+                "to its recipient, and `public`. A supplement adds signatories to an issued letter."
             ),
         },
         "servers": [{"url": API_PREFIX}],

@@ -13,7 +13,7 @@ from portal.db import Base, Id, Instant, Json, append_only, enum_type
 
 
 class Stage(StrEnum):
-    """The escalation stage of a dispute."""
+    """How far a campaign has escalated."""
 
     outreach = "outreach"
     letter = "letter"

@@ -211,7 +211,7 @@ def list_campaigns(session: Session, act: Actor, paging: Paging) -> Page[Campaig
 
 @api.route("POST /campaigns", WRITE, msg("Create a campaign"), creates="/campaigns/{id}")
 def create_campaign(session: Session, act: Actor, body: CampaignEntry) -> Campaign:
-    """Create a campaign at the quiet outreach stage. Members are not notified yet."""
+    """Create a campaign at its first stage, `outreach`. Members are not notified yet."""
     return _serialize_campaign(campaigns.create_campaign(session, act, **body.values()))
 
 

@@ -163,7 +163,7 @@ class Demand(ResponseModel):
 
 
 class Inquiry(ResponseModel):
-    """A member's own claim about a product's output."""
+    """A member's complaint about a product's output, which staff forward and track until it is answered."""
 
     id: str
     campaign_id: str
@@ -351,5 +351,5 @@ def list_demands(
 def list_inquiries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Inquiry]:
-    """List the members' inquiries, oldest first."""
+    """List the members' enquiries, oldest first."""
     return paging.page(map(Inquiry.of, _load_correspondence(session, act, campaign_id, house).inquiries))

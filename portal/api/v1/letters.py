@@ -52,7 +52,8 @@ READ, WRITE = Scope.letters_read, Scope.letters_write
 ChosenParts = Annotated[
     list[Part] | None,
     Field(
-        description="Corrects the import: one part for each of the `assignments` returned for the same text."
+        description="Overrides the detected role of each text block. Give one value for each of the "
+        "`assignments` that an earlier import of the same text returned, in order."
     ),
 ]
 
@@ -72,7 +73,10 @@ class Briefing(RequestModel):
     parts: ChosenParts = None
     brief: Annotated[
         str | None,
-        Field(description="The questionnaire's answers as TOML, in the format of `rensho rehearse --brief`."),
+        Field(
+            description="Answers from which to compose the letter, as TOML in the format of "
+            "`rensho rehearse --brief`."
+        ),
     ] = None
 
 
@@ -109,7 +113,7 @@ class Assignment(ResponseModel):
 
 
 class NewDraft(Draft):
-    """A new draft, with the content that its import lost and the part assigned to each text block."""
+    """A new draft, with notices of what the import omitted or changed, and the role of each text block."""
 
     notices: list[Notice]
     assignments: list[Assignment]
@@ -141,7 +145,10 @@ class Revision(ResponseModel):
     id: str
     letter_id: str
     number: int
-    kind: Annotated[str, Field(description="One of: material, editorial.")]
+    kind: Annotated[
+        str,
+        Field(description="One of: material (changes the meaning), editorial (only spelling or formatting)."),
+    ]
     subject: Texts
     note: str
     digest: str
@@ -154,10 +161,12 @@ class RevisionText(Revision):
     document: Annotated[
         dict[str, Any],
         Field(
-            description="`digest` is the SHA-256 of this (RFC 8785). `sections` lists each language's "
+            description="The structured text. The revision's `digest` is the SHA-256 of this object as "
+            "canonical JSON (RFC 8785). `sections` lists each language's "
             "sections, and a section has `blocks`. A block's `kind` is legend, reference, salutation, "
             "paragraph, demand, item, quote, cell, image, closing or enclosure. An image's `text` is its "
-            "description, and its `image` has the digests `file` and `drawn`, a `width` and a `height`. "
+            "description, and its `image` has `file` (the file's digest), `drawn` (the digest of the "
+            "image as printed), and a `width` and `height` in pixels. "
             "The first enclosure or section with `appendix`, and everything after it, follows the signature."
         ),
     ]
@@ -363,7 +372,7 @@ def list_revisions(session: Session, act: Actor, letter_id: Id, paging: Paging) 
 
 @api.route("POST /drafts/{letter_id}/revisions", WRITE, msg("Publish revision"), creates="/revisions/{id}")
 def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishing) -> RevisionText:
-    """Publish a material revision, which ends any open vote.
+    """Publish the working copy as a new revision. This counts as a material change and ends any open vote.
 
     Returns 409 if `versions` does not match the working copy.
     """
@@ -382,7 +391,7 @@ def get_revision(session: Session, act: Actor, revision_id: Id) -> RevisionText:
 
 @api.route("GET /drafts/{letter_id}/comments", READ, msg("List comments"))
 def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Comment]:
-    """List the comments on all revisions that the token's seat is allowed to read."""
+    """List the comments that the token's user may read, across all revisions."""
     latest = drafting.get_letter(session, act, letter_id=letter_id).latest
     threads = comments.list_threads(session, act, revision_id=latest.id) if latest else ()
     return paging.page(
@@ -394,7 +403,7 @@ def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -
 
 @api.route("GET /drafts/{letter_id}/proposals", READ, msg("List proposals"))
 def list_proposals(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Proposal]:
-    """List the proposals for all revisions that the token's seat is allowed to read."""
+    """List the proposals that the token's user may read, across all revisions."""
     latest = drafting.get_letter(session, act, letter_id=letter_id).latest
     proposals = proposal_queries.list_proposals(session, act, revision_id=latest.id) if latest else ()
     return paging.page(
@@ -436,7 +445,7 @@ def get_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
 def download_edition(
     session: Session, act: Actor, issue_id: Id, edition: Literal["addressee", "public"]
 ) -> Download:
-    """Download the registered original of an edition."""
+    """Download the sealed PDF of the recipient (`addressee`) or `public` edition, exactly as issued."""
     view, projection = letters.get_edition(session, act, issue_id=issue_id, name=edition)
     return Download(f"{projection['reference']}.{edition}.pdf", view.file_digest)
 

@@ -43,7 +43,7 @@ class Message(ResponseModel):
 
 
 class FormerLog(ResponseModel):
-    """A log that a recovery retired, with its verification keys and last known checkpoint."""
+    """A log that was replaced after a data loss, with its verification keys and last known checkpoint."""
 
     origin: str
     vkeys: list[str]

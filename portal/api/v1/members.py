@@ -177,7 +177,12 @@ class Invitation(ResponseModel):
     name: str
     email: str
     roles: list[str]
-    state: Annotated[str, Field(description="One of: pending, accepted, declined, redirected.")]
+    state: Annotated[
+        str,
+        Field(
+            description="One of: pending, accepted, declined, redirected (the invitee suggested a colleague)."
+        ),
+    ]
     sent_at: datetime
     expires_at: datetime
     undelivered: bool
@@ -264,7 +269,7 @@ def compare_registry(session: Session, act: Actor, body: RegistryFile) -> Differ
 
 @api.route("POST /registry/import", WRITE, msg("Import members"), most_bytes=6 << 20)
 def import_registry(session: Session, act: Actor, body: RegistryImport) -> Imported:
-    """Import all rows or none. Returns 409 if the difference no longer matches `digest`."""
+    """Import all rows or none. Returns 409 if the changes differ from the preview identified by `digest`."""
     plan = _plan_import(session, act, body)
     imported = members.apply_import(session, act, plan=plan, shown=body.digest)
     return Imported(
@@ -288,7 +293,7 @@ def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
 
 @api.route("GET /authorities", READ, msg("List requests to verify signing authority"))
 def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Authority]:
-    """List the claims of signing authority, oldest first, including those of seats that have ended."""
+    """List the requests to verify signing authority, oldest first, including those of ended seats."""
     authorities = [
         Authority.of(
             claim,
@@ -304,7 +309,7 @@ def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Autho
 
 @api.route("GET /members/{member_id}/invitations", READ, msg("List a member’s invitations"))
 def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Invitation]:
-    """List a member's invitations, excluding withdrawn ones."""
+    """List a member's invitations, excluding revoked ones."""
     members.get_member(session, act, member_id=member_id)
     invitations = members.list_invitations(session, act, member_id=member_id)
     return paging.page(
@@ -314,7 +319,7 @@ def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging
 
 @api.route("GET /invitations/{invitation_id}", READ, msg("Get an invitation"))
 def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
-    """Return an invitation. Returns 404 once it has been withdrawn."""
+    """Return an invitation. Returns 404 once it has been revoked."""
     view, *_earlier = members.get_invitation(session, act, invitation_id=invitation_id)
     if view.state == "revoked":
         raise NotFound
@@ -330,6 +335,6 @@ def resend_invitation(session: Session, act: Actor, invitation_id: Id) -> Invita
 
 @api.route("DELETE /invitations/{invitation_id}", WRITE, msg("Revoke an invitation"))
 def revoke_invitation(session: Session, act: Actor, invitation_id: Id) -> None:
-    """Withdraw an invitation. Returns 409 if it has already been answered."""
+    """Revoke an invitation. Returns 409 if it has already been answered."""
     get_invitation(session, act, invitation_id)
     members.revoke_invitation(session, act, invitation_id=invitation_id)

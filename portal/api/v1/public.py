@@ -36,14 +36,18 @@ class Withdrawal(ResponseModel):
 
 
 class Withdrawn(ResponseModel):
-    """The number of members that withdrew after the letter was numbered, and those that may be named."""
+    """Members that withdrew after the letter was numbered: the `total`, and those `named` in the edition."""
 
     total: int
     named: list[Withdrawal]
 
 
 class Supplement(ResponseModel):
-    """A supplement through which `members` more members joined. The count is null until it is disclosed."""
+    """A supplement that added signatories to the letter.
+
+    `stands` is true while it is in force. `members` is the number of members that it added, or null if that
+    is not disclosed, as for an unpublished supplement.
+    """
 
     reference: str
     stands: bool
@@ -51,7 +55,7 @@ class Supplement(ResponseModel):
 
 
 class RegisterEntry(ResponseModel):
-    """A correction, withdrawal or name removal that concerns `members` members."""
+    """A correction, withdrawal or name removal in the register. `members` counts the members affected."""
 
     number: int
     kind: str
@@ -61,7 +65,7 @@ class RegisterEntry(ResponseModel):
 
 
 class Sequel(ResponseModel):
-    """Changes since the letter was sealed."""
+    """The supplements and register entries added since sealing, and the current number of members."""
 
     members_now: int
     supplement_to: str | None
@@ -92,7 +96,11 @@ class PublishedRecord(ResponseModel):
         list[Texts], Field(description="The named signatories that still support the letter.")
     ]
     record: Annotated[
-        dict[str, Any] | None, Field(description="The record, or null once a name has been removed.")
+        dict[str, Any] | None,
+        Field(
+            description="The content of the public edition as structured data, or null once a "
+            "signatory's name has been removed from public view."
+        ),
     ]
 
 

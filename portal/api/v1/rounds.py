@@ -99,7 +99,7 @@ class _OpenedRound(Round):
 
 
 class Quorum(ResponseModel):
-    """The tally of a vote, in members. `held` counts approvals suspended by a reservation."""
+    """The tally of a vote, as numbers of members. `held` counts approvals suspended by a reservation."""
 
     reached: bool
     certain: Annotated[
@@ -115,7 +115,7 @@ class Quorum(ResponseModel):
 
 
 class SignoffState(ResponseModel):
-    """The answer of one member on the roll. The evidence of its sign-off is not included."""
+    """The answer of one member on the roll. The evidence recorded with the answer is not included."""
 
     round_id: str
     member_id: str
@@ -136,7 +136,10 @@ class SignoffState(ResponseModel):
     naming: Annotated[
         str | None, Field(description="Where the company may be named: public, addressee or unnamed.")
     ]
-    reservation: Annotated[str | None, Field(description="One of: open, answered, lifted.")]
+    reservation: Annotated[
+        str | None,
+        Field(description="The state of any objection attached to the signature: open, answered or lifted."),
+    ]
     answered_at: datetime | None
 
 

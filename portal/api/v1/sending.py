@@ -75,9 +75,14 @@ class Sending(Opening):
     parts: ChosenParts = None
     addressee: Annotated[
         AddresseeEntry | None,
-        Field(description="For a new letter only. If it or its `cc` is omitted, the letter's own is used."),
+        Field(
+            description="For a new letter only. If this field or its `cc` is omitted, the value is "
+            "detected from the letter's text."
+        ),
     ] = None
-    collects_works: Annotated[bool, Field(description="For a new letter only.")] = False
+    collects_works: Annotated[
+        bool, Field(description="Whether members submit works lists. For a new letter only.")
+    ] = False
     signers: Annotated[list[_ListedSigner], Field(min_length=1, max_length=MAX_SIGNERS)]
     message: Annotated[str, Field(max_length=2_000, description="A personal message to the signers.")] = ""
     note: Annotated[str, Field(max_length=2_000, description="What changed since the last revision.")] = ""

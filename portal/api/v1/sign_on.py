@@ -30,7 +30,11 @@ class SignOnRequest(ResponseModel):
     confirmed_at: datetime
     flags: Annotated[
         list[str],
-        Field(description="Reasons to check the request: outdated, duplicate, member, free_mail or logo."),
+        Field(
+            description="Reasons to check the request: outdated (the text or terms have changed since), "
+            "duplicate (resembles another request or supporter), member (resembles a member), free_mail "
+            "(uses a free email provider) or logo (includes a logo)."
+        ),
     ]
     similar_members: Annotated[list[str], Field(description="The IDs of members that resemble this company.")]
 

@@ -42,7 +42,11 @@ class Identifier(ResponseModel):
 
 
 class Work(ResponseModel):
-    """One work of a submission."""
+    """One work of a submission.
+
+    `code` is the member's own code for it, and `reading` the phonetic title. `published` is the date of first
+    publication: `2012`, `2012-04` or `2012-04-13`.
+    """
 
     number: int
     code: str
@@ -58,7 +62,13 @@ class Work(ResponseModel):
     co_owners: list[str]
     territories: list[str]
     url: str
-    consent: Annotated[str, Field(description="Where the work may be listed: public, addressee or withheld.")]
+    consent: Annotated[
+        str,
+        Field(
+            description="Where the work may be listed: public (both editions), addressee (recipient "
+            "edition only) or withheld."
+        ),
+    ]
     details: Annotated[
         dict[str, Any], Field(description="Optional details: other titles, rights and shares.")
     ]
@@ -76,10 +86,10 @@ class Claim(ResponseModel):
 
 
 def _serialize_claim(claim: works.WorkClaim, campaign_id: str) -> Claim:
-    titles, key = [row.title for row in claim.rows.values()], digest_of([campaign_id, claim.key])[-32:]
+    titles, claim_id = [row.title for row in claim.rows.values()], digest_of([campaign_id, claim.key])[-32:]
     return Claim.of(
         claim,
-        id=key,
+        id=claim_id,
         campaign_id=campaign_id,
         member_ids=list(claim.rows),
         titles=titles,
@@ -88,11 +98,11 @@ def _serialize_claim(claim: works.WorkClaim, campaign_id: str) -> Claim:
 
 
 def _serialize_work(numbered: works.NumberedRow) -> Work:
-    owners, details = (
+    co_owners, details = (
         [str(owner) for owner in numbered.row.co_owners],
         numbered.row.as_json().get("details", {}),
     )
-    return Work.of(numbered.row, number=numbered.number, co_owners=owners, details=details)
+    return Work.of(numbered.row, number=numbered.number, co_owners=co_owners, details=details)
 
 
 @api.route("GET /campaigns/{campaign_id}/submissions", READ, msg("List submitted works lists"))
