@@ -51,7 +51,7 @@ def counts(folder):
 
 @pytest.mark.parametrize("name", PAGES)
 def test_main_pages_stay_within_sql_statement_budget_after_a_write(counts, name):
-    assert all(0 < by_name[name].statements <= STATEMENT_LIMITS.get(name, 15) for by_name in counts)
+    assert all(0 < by_page[name].statements <= STATEMENT_LIMITS.get(name, 15) for by_page in counts)
 
 
 @pytest.mark.parametrize("name", [*PAGES, "verdict", "signing"])

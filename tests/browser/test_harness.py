@@ -150,12 +150,12 @@ def serve() -> Iterator[Callable[[str], str]]:
 
 def test_layout_shift_check_detects_late_stylesheet(page: Page, serve: Callable[[str], str]) -> None:
     FILES["/late.css"] = ("text/css", b"h1 { padding-top: 300px }")
-    late = "<script>setTimeout(() => { const one = document.createElement('link'); one.rel = 'stylesheet'; one.href = '/late.css'; document.head.append(one) }, 50)</script>"
-    page.goto(serve(modify_page("</form>", f"</form>{late}")))
+    late_stylesheet_script = "<script>setTimeout(() => { const link = document.createElement('link'); link.rel = 'stylesheet'; link.href = '/late.css'; document.head.append(link) }, 50)</script>"
+    page.goto(serve(modify_page("</form>", f"</form>{late_stylesheet_script}")))
     page.wait_for_timeout(900)
     assert violated_rules(pages.check_layout_shifts(page, "planted")) == {"layout shift"}
     page.goto(serve(VALID_PAGE))
-    assert pages.check_layout_shifts(page, "sound") == []
+    assert pages.check_layout_shifts(page, "valid") == []
 
 
 def test_page_load_listener_records_bytes_console_and_external_requests(

@@ -35,7 +35,7 @@ USERS = [
     "aoi@midorinomori.example",
     "seun@northlight.example",
 ]
-OWN_PASSWORD = "seven herons cross the bridge"
+NON_DEMO_PASSWORD = "seven herons cross the bridge"
 FORWARDING_HEADERS = [
     "Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP", "Via",
     "X-Original-Host", "True-Client-IP", "CF-Connecting-IP", "CDN-Loop",
@@ -172,7 +172,7 @@ def test_demo_sign_in_needs_a_csrf_token(app):
 
 def test_only_the_listed_demo_accounts_can_be_used(app):
     create_account(demo.STAFF_EMAIL, demo_authenticator=False)  # a real user with the same address
-    create_account(demo.OFFICER_EMAIL, password=OWN_PASSWORD)
+    create_account(demo.OFFICER_EMAIL, password=NON_DEMO_PASSWORD)
     db.run(identity.disable_account, now(), person_id=create_account(demo.FEATURED_EMAILS[0]))
     create_account(demo.FEATURED_EMAILS[1])
     create_account("iris@alliance.example")  # a demo account without a button
@@ -237,7 +237,7 @@ def test_demo_password_is_prefilled_only_for_local_requests_after_demo_sign_in(a
     assert read_form(ordinary_client.get("/account").text, "password")["password"] == ""
     assert scenario.PASSWORD in client.get("/account").text
     assert scenario.PASSWORD not in client.get("/account", headers={"Via": "1.1 proxy"}).text
-    changed = submit(client, "/account/password", on="/account", old=scenario.PASSWORD, new=OWN_PASSWORD)
+    changed = submit(client, "/account/password", on="/account", old=scenario.PASSWORD, new=NON_DEMO_PASSWORD)
     assert changed.status_code == 303
     client_for(app, person_id)
     assert scenario.PASSWORD not in client.get("/account").text
@@ -269,11 +269,11 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
     def confirm(email: str, path: str, **choices: str) -> None:
         click_button(client, email)
         fields = {**read_form(client.get(path, follow_redirects=True).text, "password"), **choices}
-        assert client.post(path, data={**fields, "password": OWN_PASSWORD}).status_code == 422
+        assert client.post(path, data={**fields, "password": NON_DEMO_PASSWORD}).status_code == 422
         assert client.post(path, data=fields).status_code == 303
 
     consents = {"text": "y", "mandate": "y", "naming": "public", "listing": "public"}
-    for email in USERS[3:]:
+    for email in USERS[3:]:  # Three of the members' signers.
         confirm(email, f"/rounds/{vote.id}/sign", decision="approve", **consents)
     db.run(signoffs.close_round, act_as(demo.STAFF_EMAIL), round_id=vote.id)
     click_button(client, demo.OFFICER_EMAIL)

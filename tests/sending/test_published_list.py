@@ -121,26 +121,35 @@ def test_signer_confirms_possible_match_from_emailed_link(app, office, tmp_path,
     assert site.export(client)["Harbour Lights"] == "Confirmed match"
 
 
-def test_possible_match_counts_only_while_confirmed_by_its_owner(site):
-    jane, key, hour = site.jane, site.get_key(site.jane), timedelta(hours=1)
-    opened = jane.act.at + hour
+def test_possible_match_counts_only_if_its_owner_has_confirmed_it_since_the_round_opened(site):
+    jane, match_key, hour = site.jane, site.get_key(site.jane), timedelta(hours=1)
+    round_opened_at = jane.act.at + hour
 
-    def answer(act, *, confirm, scope=jane.scope):
-        db.run(service.answer_matches, act, **scope, keys=[key], confirm=confirm)
-        return site.list_counted(opened)
+    def answer_and_list_counted(act, *, confirm, scope=jane.scope):
+        db.run(service.answer_matches, act, **scope, keys=[match_key], confirm=confirm)
+        return site.list_counted(round_opened_at)
 
-    without = {jane.act.member_id: {service.get_fingerprint(TIDES)}}
-    assert site.list_counted(opened) == without
+    identifier_match_only = {jane.act.member_id: {service.get_fingerprint(TIDES)}}
+    assert site.list_counted(round_opened_at) == identifier_match_only
     with pytest.raises(Forbidden):
-        answer(site.office.staff, confirm=True)
+        answer_and_list_counted(site.office.staff, confirm=True)
     with pytest.raises(NotFound):
-        answer(site.yui.act, confirm=True)
+        answer_and_list_counted(site.yui.act, confirm=True)
     with pytest.raises(Conflict):
-        answer(site.yui.act, confirm=True, scope=site.yui.scope)
-    both = {jane.act.member_id: set(map(service.get_fingerprint, (TIDES, LIGHTS)))}
-    later = replace(jane.act, at=opened + hour)
-    assert answer(jane.act, confirm=True) == answer(later, confirm=True) == both
-    assert answer(later, confirm=False) == answer(later, confirm=True) == without
+        answer_and_list_counted(site.yui.act, confirm=True, scope=site.yui.scope)
+    both_matches = {jane.act.member_id: set(map(service.get_fingerprint, (TIDES, LIGHTS)))}
+    later = replace(jane.act, at=round_opened_at + hour)
+    assert (
+        answer_and_list_counted(jane.act, confirm=True)
+        == answer_and_list_counted(later, confirm=True)
+        == both_matches
+    )
+    # Confirming again after a retraction is too late for this round.
+    assert (
+        answer_and_list_counted(later, confirm=False)
+        == answer_and_list_counted(later, confirm=True)
+        == identifier_match_only
+    )
 
 
 @pytest.mark.both_databases

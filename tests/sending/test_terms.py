@@ -34,14 +34,14 @@ def reopen_review(site):  # noqa: F811
 def test_resent_letter_keeps_its_terms(site, office, rule, omit_terms):  # noqa: F811
     deadline = (office.staff.at + timedelta(days=5)).strftime("%Y-%m-%dT%H:%M")
     press(site, open_review(site), 303, send="1", deadline=deadline, message="Thank you.", **TERMS, **rule)
-    counts = signoffs.Visibility.counts
-    db.run(restrict_visibility, office.staff, round_id=list_rounds(office)[0].id, visibility=counts)
+    counts_only = signoffs.Visibility.counts
+    db.run(restrict_visibility, office.staff, round_id=list_rounds(office)[0].id, visibility=counts_only)
     page = reopen_review(site)
     assert "<details open><summary>Advanced" in page
     omitted = {name: [] for name in [*TERMS, *rule]} if omit_terms else {}
     press(site, page, 303, send="1", note="Stronger.", **omitted)
     second, first = list_rounds(office)
-    assert (second.rule, second.deadline, second.visibility) == (first.rule, first.deadline, counts)
+    assert (second.rule, second.deadline, second.visibility) == (first.rule, first.deadline, counts_only)
     assert set(office.column("SELECT message FROM signature_request")) == {"Thank you."}
 
 

@@ -104,18 +104,18 @@ def test_the_opt_out_notice_is_cited_only_if_the_brief_dates_it():
     assert "opt-out scheme" in undated
 
 
-def test_us_spelling_applies_to_built_in_wording_only():
-    american = get_text(compose(paper=PaperSize.letter))
-    assert "On September 30, 2026, you" in american
-    assert "no license and" in american
-    assert "colours" in american  # From the brief.
-    own = [
+def test_us_letter_paper_selects_us_spelling_for_built_in_wording_only():
+    us_text = get_text(compose(paper=PaperSize.letter))
+    assert "On September 30, 2026, you" in us_text
+    assert "no license and" in us_text
+    assert "colours" in us_text  # Text that the user entered in the brief is not respelled.
+    custom_clauses = [
         replace(clause, text={"en": "No licence.", "ja": "許諾しません。"})
         if clause.id == "any-rights-request"
         else clause
         for clause in load_builtin_clauses()
     ]
-    assert "No licence." in get_text(compose(clauses=own, paper=PaperSize.letter))
+    assert "No licence." in get_text(compose(clauses=custom_clauses, paper=PaperSize.letter))
 
 
 def test_us_english_conversion_reformats_dates_and_skips_quotations():

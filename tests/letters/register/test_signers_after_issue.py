@@ -117,38 +117,38 @@ def test_link_without_code_shows_only_what_is_public(issued):
 
 
 @pytest.mark.integration
-def test_every_page_offered_after_issue_opens_with_a_code(issued):
+def test_signer_with_emailed_code_can_use_every_link_on_an_issued_letter(issued):
     issued.run(letters.publish_issue)
-    member, issue_path = (
+    client, issue_path = (
         client_with(issued.app, start_code_session(issued.token)),
         f"/issues/{issued.issue.id}",
     )
     letter_page = f"/rounds/{issued.issue.round_id}/sign"
-    panel = find_panel(member.get(letter_page).text)
-    offered = panel.xpath(".//a/@href")
+    panel = find_panel(client.get(letter_page).text)
+    panel_links = panel.xpath(".//a/@href")
     assert {
         f"{issue_path}/public/letter.pdf",
         f"{issue_path}/name",
         f"/rounds/{issued.issue.round_id}/withdraw",
-    } < set(offered)
-    for path in offered:
-        response = member.get(path)
+    } < set(panel_links)
+    for path in panel_links:
+        response = client.get(path)
         assert response.status_code == 200, path
         if response.mimetype == "text/html" and not path.startswith("/letters/"):
             links = set(lxml.html.fromstring(response.text).xpath("//main//a/@href | //nav//a/@href"))
             assert letter_page in links, path
-            assert [link for link in links if not is_accessible(member, link)] == []
-    assert is_accessible(member, submit(member, f"{issue_path}/bundle", on=issue_path).location)
+            assert [link for link in links if not is_accessible(client, link)] == []
+    assert is_accessible(client, submit(client, f"{issue_path}/bundle", on=issue_path).location)
 
     public_page = f"/letters/{issued.issue.reference}"
-    assert "Company 0" in member.get(public_page).text
-    assert submit(member, f"{issue_path}/name").location == letter_page
+    assert "Company 0" in client.get(public_page).text
+    assert submit(client, f"{issue_path}/name").location == letter_page
     assert "Company 0" not in issued.app.test_client().get(public_page).text
-    assert f"{issue_path}/name" not in member.get(letter_page).text
+    assert f"{issue_path}/name" not in client.get(letter_page).text
 
-    withdrawal = f"/rounds/{issued.issue.round_id}/withdraw"
-    form = lxml.html.fromstring(member.get(withdrawal).text).xpath("//main//form")[0]
-    assert is_accessible(member, member.post(withdrawal, data=dict(form.form_values())).location)
+    withdrawal_path = f"/rounds/{issued.issue.round_id}/withdraw"
+    form = lxml.html.fromstring(client.get(withdrawal_path).text).xpath("//main//form")[0]
+    assert is_accessible(client, client.post(withdrawal_path, data=dict(form.form_values())).location)
     assert issued.run(letters.get_addenda, name="public").gone == 1
 
 

@@ -145,10 +145,12 @@ def has_stamp(data):
     return b"060B2A864886F70D010910020E" in data  # id-aa-timeStampToken (RFC 3161 appendix A)
 
 
-def test_timestamped_letter_records_that_it_has_a_timestamp(issue_with_authorities, authorities):
-    for is_timestamped, data in issue_with_authorities(UNREACHABLE_URL, authorities.url + "tsa"):
+def test_letter_is_timestamped_by_second_authority_if_first_is_unreachable(
+    issue_with_authorities, authorities
+):
+    for is_timestamped, pdf in issue_with_authorities(UNREACHABLE_URL, authorities.url + "tsa"):
         assert is_timestamped
-        assert has_stamp(data)
+        assert has_stamp(pdf)
 
 
 @pytest.mark.integration

@@ -22,23 +22,27 @@ pytestmark = pytest.mark.integration
 
 
 def test_letter_verifies_if_the_log_key_is_rotated_between_reserving_and_sealing(scenario, tmp_path):
-    old = replace(open_test_installation(tmp_path / "installation"), sealer=get_test_sealer())
+    old_installation = replace(open_test_installation(tmp_path / "installation"), sealer=get_test_sealer())
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issued = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old)
-    seed = old.settings.keys_dir / "log.seed"
-    rotate_log_key(seed, old.log_key.origin)
+    issued = db.run(
+        issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old_installation
+    )
+    seed = old_installation.settings.keys_dir / "log.seed"
+    rotate_log_key(seed, old_installation.log_key.origin)
     seed.with_name(PREVIOUS_SEED_FILE).unlink()
-    new = replace(open_installation(old.settings), sealer=get_test_sealer())
-    issuance.seal_issue(scenario.staff, issue_id=issued.id, house=new)
-    db.run(log.sign_checkpoint, scenario.staff, key=new.log_key)
+    new_installation = replace(open_installation(old_installation.settings), sealer=get_test_sealer())
+    issuance.seal_issue(scenario.staff, issue_id=issued.id, house=new_installation)
+    db.run(log.sign_checkpoint, scenario.staff, key=new_installation.log_key)
     path = tmp_path / "letter.pdf"
     path.write_bytes(
-        new.files.get(db.read(service.get_issue, scenario.staff, issued.id).editions[0].file_digest)
+        new_installation.files.get(
+            db.read(service.get_issue, scenario.staff, issued.id).editions[0].file_digest
+        )
     )
-    online = verification.check_file(path, house=new)
-    assert {step.outcome for step in online.verdict.steps} == {StepOutcome.passed}, list(online.lines("en"))
+    result = verification.check_file(path, house=new_installation)
+    assert {step.outcome for step in result.verdict.steps} == {StepOutcome.passed}, list(result.lines("en"))
 
 
 def test_old_letter_verifies_online_and_offline_after_key_rotation(scenario, tmp_path):

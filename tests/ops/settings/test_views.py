@@ -195,7 +195,8 @@ def test_changing_system_settings_requires_step_up_authentication(browser):
     assert "Confirm your identity to continue" in upload(browser, b"not opened", 422)
     assert list_rows() == []
     browser.post("/settings/email", **MAIL, password=PASSWORD)
-    browser.post("/settings/timestamps", 422, url="http://localhost/")  # The proof covers only mail.
+    # The step-up authentication above covers only the email settings.
+    browser.post("/settings/timestamps", 422, url="http://localhost/")
 
 
 def test_environment_overrides_stored_settings_and_its_secrets_are_not_shown(open_portal):

@@ -38,7 +38,7 @@ def make_logo(colour, size=(900, 300)):
     return out, "logo.png"
 
 
-def open_with(site, style):
+def open_round_with_style(site, style):
     options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle(style))
     scenario = site.scenario
     db.run(
@@ -56,7 +56,7 @@ def load_member(site, n=0):
     return db.read(members.get_member, site.scenario.staff, member_id=site.scenario.member_ids[n])
 
 
-def upload(site, n, colour):
+def upload_logo(site, n, colour):
     site.post(site.member(n), f"/members/{site.scenario.member_ids[n]}/logo", logo=make_logo(colour))
     return load_member(site, n).logo
 
@@ -70,7 +70,7 @@ def get_installation(site):
     return site.app.extensions["rensho-house"]
 
 
-def project(site, round_id, edition):
+def preview_edition(site, round_id, edition):
     def build(session, act):
         frozen = closing.preview_issuance(session, act, round_id=round_id)
         frozen = replace(
@@ -83,13 +83,13 @@ def project(site, round_id, edition):
 
 @pytest.mark.integration
 def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
-    round_id, files = open_with(site, "logos"), get_installation(site).files
-    logos = [upload(site, n, colour) for n, colour in enumerate(("red", "green", "blue"))]
+    round_id, files = open_round_with_style(site, "logos"), get_installation(site).files
+    logos = [upload_logo(site, n, colour) for n, colour in enumerate(("red", "green", "blue"))]
     assert (logos[0]["width"], logos[0]["height"]) == (480, 160)
     for n, naming in enumerate(("public", "addressee", "unnamed")):
         sign(site, round_id, n, naming=naming)
     assert get_answer(site, round_id, 2).printed_entry == {}
-    upload(site, 0, "black")
+    upload_logo(site, 0, "black")
     assert "had a different logo" in site.get(site.member(0), f"/rounds/{round_id}/sign")
     assert logos[0]["file"] in db.read(
         lambda session, _act: list_required_digests(session), site.scenario.staff
@@ -103,7 +103,7 @@ def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
         files.get,
     )
     for edition, count in (("public", 1), ("addressee", 2)):
-        record, schedule = project(site, round_id, edition)
+        record, schedule = preview_edition(site, round_id, edition)
         assert list(images.iter_image_refs(record)) == logos[:count]
         pdf = render_letter_pdf(record, schedule, printed)
         assert [image.lines in pdf for image in printed] == [n < count for n in range(3)]
@@ -111,11 +111,11 @@ def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
 
 @pytest.mark.integration
 def test_signoff_is_rejected_if_logo_changed_since_display(site):
-    round_id, me = open_with(site, "logos"), site.member(0)
+    round_id, me = open_round_with_style(site, "logos"), site.member(0)
     path = f"/rounds/{round_id}/sign"
-    old = upload(site, 0, "red")
+    old = upload_logo(site, 0, "red")
     fields = read_defaults(site.get(me, path))
-    new = upload(site, 0, "blue")
+    new = upload_logo(site, 0, "blue")
     page = site.post(me, path, 422, **fields).text
     assert page.count("or the company’s logo, has changed") == 1
     assert get_answer(site, round_id) is None
@@ -126,7 +126,7 @@ def test_signoff_is_rejected_if_logo_changed_since_display(site):
 
 
 def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
-    upload(site, 0, "red")
+    upload_logo(site, 0, "red")
     path, me, other = f"/members/{site.scenario.member_ids[0]}/logo", site.member(0), site.member(1)
     site.get(other, f"{path}.png", 404)
     site.post(other, path, 404, page=f"/members/{other.member_id}/logo", do="remove")
@@ -142,7 +142,7 @@ def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
 
 @pytest.mark.integration
 def test_requested_signer_uploads_logo_in_code_session(site):
-    round_id = open_with(site, "logos")
+    round_id = open_round_with_style(site, "logos")
     signer = request_signer(site, round_id)
     page = signer.confirm(signer.start(task="logo"))
     letter = signer.send(page, page.request.path, logo=make_logo("red"))
@@ -155,22 +155,24 @@ def test_requested_signer_uploads_logo_in_code_session(site):
 
 
 @pytest.mark.integration
-def test_signers_and_legal_names_are_printed_only_where_the_member_is_named(site):
+def test_signer_and_legal_name_appear_only_in_editions_that_name_the_member(site):
     for n, name in enumerate(("海角动画有限公司", "주식회사 한빛")):
         path = f"/members/{site.scenario.member_ids[n]}/edit"
-        row = {"name_en": f"Company {n}, Inc.", "kind": "association" if n else "company", "weight": "1"}
-        site.post(site.scenario.staff, path, **row, country=("CN", "KR")[n], legal_name=name)
-        site.post(site.scenario.staff, path, **row, country=("CN", "KR")[n])  # An older form lacks the field.
-    upload(site, 0, "red")
-    round_id = open_with(site, "signers")
+        fields = {"name_en": f"Company {n}, Inc.", "kind": "association" if n else "company", "weight": "1"}
+        site.post(site.scenario.staff, path, **fields, country=("CN", "KR")[n], legal_name=name)
+        # Submitting an older form, which has no legal name field, must not clear the name.
+        site.post(site.scenario.staff, path, **fields, country=("CN", "KR")[n])
+    upload_logo(site, 0, "red")
+    round_id = open_round_with_style(site, "signers")
     signer = request_signer(site, round_id)
     assert "海角动画有限公司" in signer.client.get(signer.path).text
     assert signer.client.get(f"{signer.path}/logo.png").status_code == 404
-    page = signer.confirm(signer.start())  # The scenario has a works list, which the link did not show.
+    # The link did not show the scenario's works list, so confirming leads to a second signing form.
+    page = signer.confirm(signer.start())
     assert "or the company’s logo, has changed" not in page.text
     signer.send(page, f"/rounds/{round_id}/sign", title="General Counsel")
     sign(site, round_id, 1, naming="addressee")
-    first, second = project(site, round_id, "addressee")[0]["signatories"]["named"]
+    first, second = preview_edition(site, round_id, "addressee")[0]["signatories"]["named"]
     assert (first["signer"]["name"], first["signer"]["title"]) == ("Aoki Ren", {"en": "General Counsel"})
     assert (first["legal_language"], "logo" in first) == ("zh", False)
     assert (second["signer"]["name"], second["legal_name"], second["kind"]) == (
@@ -178,10 +180,11 @@ def test_signers_and_legal_names_are_printed_only_where_the_member_is_named(site
         "주식회사 한빛",
         "association",
     )
-    public = canonical_json(project(site, round_id, "public")[0]).decode()
+    public = canonical_json(preview_edition(site, round_id, "public")[0]).decode()
     assert "Aoki Ren" in public
-    assert not [secret for secret in ("Signatory 1", "한빛") if secret in public]
+    assert not [private_text for private_text in ("Signatory 1", "한빛") if private_text in public]
 
+    # An offline answer names the person who gave it, and is dated in the given time zone.
     signoff = get_answer(site, round_id)
     recorded = {"said_by": {"name": "Mio Sato", "office": ""}, "said_at": "2026-11-18T20:00:00.000000Z"}
     offline = replace(signoff, act={"recorded": recorded})
