@@ -113,7 +113,7 @@ def answer_invitation(
 
 
 def ensure_joined(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
-    """Make a member that was invited or had declined a participant. The caller must check access."""
+    """Mark the member as joined if its state is invited or declined. The caller must check access."""
     pending = {ParticipationState.invited, ParticipationState.declined}
     if get_participant(session, campaign_id, member_id).state not in pending:
         return

@@ -65,7 +65,7 @@ class ContributionVisibility:
 
 
 def get_initial_sharing(audience: Audience, when: SharingMode, *, by_staff: bool) -> SharingState:
-    """Return the sharing state of a new contribution.
+    """Return the sharing state of a new contribution, given the campaign's sharing mode *when*.
 
     Raises `ValidationError` if a member addresses the participants and the campaign does not allow that.
     """
@@ -88,9 +88,10 @@ def get_initial_sharing(audience: Audience, when: SharingMode, *, by_staff: bool
 def filter_readable_ids(
     written: Iterable[ContributionVisibility], reader: str, when: SharingMode
 ) -> frozenset[str]:
-    """Return the ids of the contributions that the member *reader* may read.
+    """Return the ids of the contributions in *written* that the member *reader* may read.
 
-    Members can always read their own. Any other reply is visible only if its parent is.
+    *when* is the campaign's sharing mode. Members can always read their own contributions. Any other reply is
+    visible only if its parent is.
     """
     by_id = {item.id: item for item in written}
 

@@ -1,7 +1,7 @@
 """The letterhead images: the association's logo and its stamp (the image of its seal).
 
-Both are association settings. An open round keeps the images it started with
-(`portal.signoffs.rounds.frame`).
+Both are association settings. An open signing round keeps the images it started with (see
+`portal.signoffs.rounds.frame`).
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ from portal.members import service as members
 
 SIZES: Final[Mapping[str, tuple[int, int]]] = {"logo": (1200, 400), "stamp": (600, 600)}
 """Maximum sizes in pixels. A logo is printed 13 mm high and a stamp 22 mm."""
-_HEIGHT: Final = 96
-_GAP: Final = 32
+_PREVIEW_HEIGHT: Final = 96
+_PREVIEW_GAP: Final = 32
 """The height of the preview image and the gap within it, in pixels."""
 
 
@@ -38,17 +38,17 @@ def update_letterhead(
     """
     require_permission(act, Permission.association_edit)
     association = members.get_association(session)
-    choices: dict[str, Any] = dict.fromkeys(removed)
+    changed_settings: dict[str, Any] = dict.fromkeys(removed)
     problems = []
-    for part, data in given.items():
+    for image_name, data in given.items():
         try:
-            png = resize_to_png(data, SIZES[part])
+            png = resize_to_png(data, SIZES[image_name])
         except UnusableImageError:
             message = msg("Select a PNG, JPEG, WebP or GIF image.")
-            problems.append(FieldError(part, message))
+            problems.append(FieldError(image_name, message))
             continue
         files.put(png)
-        choices[part] = describe_image(png)
+        changed_settings[image_name] = describe_image(png)
     if problems:
         raise ValidationError(problems)
     members.set_association(
@@ -60,13 +60,13 @@ def update_letterhead(
         contact=association.contact,
         language=association.language,
         order_rule=association.order_rule,
-        choices=choices,
+        choices=changed_settings,
     )
 
 
 @dataclass(frozen=True)
 class LetterheadPreview:
-    """The preview image's size in pixels, and a short digest of its source images."""
+    """The preview image's size in pixels, and a short digest of its source images (``of``)."""
 
     width: int
     height: int
@@ -79,7 +79,10 @@ def describe_letterhead_preview(pictures: Mapping[str, Mapping[str, Any]]) -> Le
         return None
     sizes = [(image["width"], image["height"]) for image in pictures.values()]
     digest = digest_of([image["drawn"] for image in pictures.values()])
-    return LetterheadPreview(get_image_row_width(sizes, _HEIGHT, _GAP), _HEIGHT, digest[7:19])
+    # The slice takes the first 12 hex digits after "sha256:".
+    return LetterheadPreview(
+        get_image_row_width(sizes, _PREVIEW_HEIGHT, _PREVIEW_GAP), _PREVIEW_HEIGHT, digest[7:19]
+    )
 
 
 def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore) -> bytes:
@@ -88,7 +91,7 @@ def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore)
     images = members.get_association(session).images
     if not images:
         raise NotFound
-    return join_images([files.get(image["file"]) for image in images.values()], _HEIGHT, _GAP)
+    return join_images([files.get(image["file"]) for image in images.values()], _PREVIEW_HEIGHT, _PREVIEW_GAP)
 
 
 def read_logo(session: Session, act: Actor, *, files: FileStore) -> bytes:

@@ -25,7 +25,7 @@ RESPONSE_RETENTION: Final = timedelta(hours=24)
 
 @dataclass(frozen=True)
 class IdempotencyKey:
-    """An idempotency key, scoped to one token, with the digest of its request."""
+    """An idempotency key (``text``), scoped to one token, with the digest of its request (``request``)."""
 
     token_id: str
     text: str
@@ -35,7 +35,7 @@ class IdempotencyKey:
 def run_idempotently(
     session: Session, act: Actor, key: IdempotencyKey, do: Callable[[], str]
 ) -> tuple[str, bool]:
-    """Run *do* at most once per key. Return the response and whether it is a replay.
+    """Call the handler *do* at most once per key. Return the response and whether it is a replay.
 
     Raises `ValidationError` if the key was used for a different request.
     """
@@ -43,13 +43,13 @@ def run_idempotently(
     db.acquire_advisory_lock(session, f"api:{key.token_id}:{key.text}")
     stored = session.get(IdempotentResponse, (key.token_id, key.text))
     if stored is None:
-        answer = do()
+        response = do()
         session.add(
             IdempotentResponse(
-                token_id=key.token_id, key=key.text, request=key.request, answer=answer, at=act.at
+                token_id=key.token_id, key=key.text, request=key.request, answer=response, at=act.at
             )
         )
-        return answer, False
+        return response, False
     if stored.request != key.request:
         raise ValidationError(
             [

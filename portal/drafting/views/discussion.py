@@ -37,7 +37,7 @@ from portal.web.responses import flash_and_redirect, flash_message
 
 DiscussionItem = ThreadView | ProposalView
 
-_STATES: Final[dict[str, tuple[LazyMessage, Callable[[DiscussionItem], bool]]]] = {
+_STATE_FILTERS: Final[dict[str, tuple[LazyMessage, Callable[[DiscussionItem], bool]]]] = {
     "open": (msg("Open"), lambda item: item.is_open),
     "share": (msg("Awaiting moderation"), lambda item: item.is_waiting),
     "counsel": (msg("Awaiting review by counsel"), lambda item: item.is_held),
@@ -57,8 +57,8 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         *db.read(comments.list_threads, act, revision_id=revision.id),
         *db.read(proposals.list_proposals, act, revision_id=revision.id),
     ]
-    places = _index_passages(revision)
-    items.sort(key=lambda item: (not item.is_open, places.get(item.place or ("?", ""), len(places))))
+    positions = _index_passages(revision)
+    items.sort(key=lambda item: (not item.is_open, positions.get(item.place or ("?", ""), len(positions))))
     table = get_table_listing(_build_table_spec(revision, items))
     page = sort_and_paginate(
         table.spec, table.wanted, _filter_items(items, table.wanted.chosen), {"place": lambda _item: 0}
@@ -70,7 +70,7 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         items=page.rows,
         table=table.with_page(page),
         has_items=bool(items),
-        address=request.full_path.rstrip("?"),
+        return_path=request.full_path.rstrip("?"),
         titles=passages.get_passage_titles(revision.document, current_language()),
         rules=db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id),
     )
@@ -78,17 +78,17 @@ def discussion(letter_id: str) -> ResponseReturnValue:
 
 def _index_passages(revision: RevisionView) -> dict[tuple[str, str], int]:
     """Map each passage's location to its position in reading order."""
-    places = [("", "")]
+    locations = [("", "")]
     for section in (section for sections in revision.document.sections.values() for section in sections):
-        places += [(section.id, ""), *((section.id, block.id) for block in section.blocks)]
-    return {place: number for number, place in enumerate(dict.fromkeys(places))}
+        locations += [(section.id, ""), *((section.id, block.id) for block in section.blocks)]
+    return {location: position for position, location in enumerate(dict.fromkeys(locations))}
 
 
 def _get_headings(revision: RevisionView) -> dict[str, str]:
     """Return the section headings by id, in the user's language if the letter has it."""
     languages = revision.document.languages
-    code = current_language() if current_language() in languages else languages[0]
-    return revision.document.get_section_titles(code)
+    language = current_language() if current_language() in languages else languages[0]
+    return revision.document.get_section_titles(language)
 
 
 def _build_table_spec(revision: RevisionView, items: Sequence[DiscussionItem]) -> TableSpec:
@@ -99,36 +99,40 @@ def _build_table_spec(revision: RevisionView, items: Sequence[DiscussionItem]) -
         for author in item.authors
         if author.member_id and current_actor().is_staff
     }
-    by_name = tuple(sorted(members.items(), key=lambda item: item[1]))
+    member_options = tuple(sorted(members.items(), key=lambda item: item[1]))
     return TableSpec(
         columns=(TableColumn("place", msg("Paragraph")),),
         sort="place",
         choices=(
-            TableFilter("state", _l("Status"), tuple((key, words) for key, (words, _is) in _STATES.items())),
-            *((TableFilter("member", _l("Member"), by_name),) if by_name else ()),
+            TableFilter(
+                "state",
+                _l("Status"),
+                tuple((key, label) for key, (label, _predicate) in _STATE_FILTERS.items()),
+            ),
+            *((TableFilter("member", _l("Member"), member_options),) if member_options else ()),
             TableFilter("section", _l("Section"), tuple(_get_headings(revision).items())),
         ),
         size=30,
     )
 
 
-def _filter_items(items: Sequence[DiscussionItem], chosen: Any) -> list[DiscussionItem]:
+def _filter_items(items: Sequence[DiscussionItem], filters: Any) -> list[DiscussionItem]:
     """Return the items that match the selected filters."""
     return [
         item
         for item in items
-        if ("state" not in chosen or _STATES[chosen["state"]][1](item))
-        and ("member" not in chosen or chosen["member"] in {author.member_id for author in item.authors})
-        and ("section" not in chosen or (item.place is not None and item.place[0] == chosen["section"]))
+        if ("state" not in filters or _STATE_FILTERS[filters["state"]][1](item))
+        and ("member" not in filters or filters["member"] in {author.member_id for author in item.authors})
+        and ("section" not in filters or (item.place is not None and item.place[0] == filters["section"]))
     ]
 
 
 # --- Actions ---
 
 
-def _redirect_back(sentence: LazyMessage) -> ResponseReturnValue:
-    """Flash *sentence* and redirect to the originating page, preserving its filters."""
-    flash_message(sentence)
+def _redirect_back(message: LazyMessage) -> ResponseReturnValue:
+    """Flash *message* and redirect to the originating page, preserving its filters."""
+    flash_message(message)
     return redirect(validate_local_path(request.form.get("back")) or url_for("desk.home"), 303)
 
 
@@ -157,36 +161,36 @@ def reopen(comment_id: str) -> ResponseReturnValue:
 
 @route(bp, "/comments/<comment_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_comment(comment_id: str) -> ResponseReturnValue:
-    """Withdraw one of the actor's member's comments."""
+    """Withdraw a comment by the actor's own member."""
     db.run(comments.withdraw_comment, current_actor(), comment_id=comment_id)
     return _redirect_back(msg("Comment withdrawn."))
 
 
 @route(bp, "/comments/<comment_id>/moderate", Permission.comment_moderate, methods=("POST",))
 def moderate_comment(comment_id: str) -> ResponseReturnValue:
-    """Share a comment with the participants, or withhold it."""
-    let, reason = "let" in request.form, request.form.get("reason", "")
-    db.run(comments.moderate_comment, current_actor(), comment_id=comment_id, let=let, reason=reason)
-    return _redirect_back(_describe_moderation(let=let))
+    """Share a comment with the participants, or withhold it if the form has no ``let`` field."""
+    share, reason = "let" in request.form, request.form.get("reason", "")
+    db.run(comments.moderate_comment, current_actor(), comment_id=comment_id, let=share, reason=reason)
+    return _redirect_back(_describe_moderation(share=share))
 
 
 @route(bp, "/proposals/<proposal_id>/moderate", Permission.comment_moderate, methods=("POST",))
 def moderate_proposal(proposal_id: str) -> ResponseReturnValue:
-    """Share a proposal with the participants, or withhold it."""
-    let, reason = "let" in request.form, request.form.get("reason", "")
-    db.run(proposals.moderate_proposal, current_actor(), proposal_id=proposal_id, let=let, reason=reason)
-    return _redirect_back(_describe_moderation(let=let))
+    """Share a proposal with the participants, or withhold it if the form has no ``let`` field."""
+    share, reason = "let" in request.form, request.form.get("reason", "")
+    db.run(proposals.moderate_proposal, current_actor(), proposal_id=proposal_id, let=share, reason=reason)
+    return _redirect_back(_describe_moderation(share=share))
 
 
-def _describe_moderation(*, let: bool) -> LazyMessage:
-    if let:
+def _describe_moderation(*, share: bool) -> LazyMessage:
+    if share:
         return msg("Shared with all members taking part.")
     return msg("Hidden from other members. The author will see your reason.")
 
 
 @route(bp, "/proposals/<proposal_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_proposal(proposal_id: str) -> ResponseReturnValue:
-    """Withdraw one of the actor's member's proposals."""
+    """Withdraw a proposal by the actor's own member."""
     db.run(proposals.withdraw_proposal, current_actor(), proposal_id=proposal_id)
     return _redirect_back(msg("Proposal withdrawn."))
 
@@ -209,7 +213,7 @@ def accept(proposal_id: str) -> ResponseReturnValue:
     try:
         db.run(proposals.accept_proposal, current_actor(), proposal_id=proposal_id)
     except PassageChanged as error:
-        return _render_adapt_page(proposal_id, clash=error)
+        return _render_adapt_page(proposal_id, conflict=error)
     return _redirect_back(_describe_acceptance(proposal_id))
 
 
@@ -221,7 +225,10 @@ def _describe_acceptance(proposal_id: str) -> LazyMessage:
 
 
 class AdaptForm(Form):
-    """The wording to accept instead of the proposed one."""
+    """The wording to accept instead of the proposed one.
+
+    ``instead_of`` is the passage as the page showed it, and ``back`` the path to return to.
+    """
 
     text = RichTextField(
         _l("Wording to accept"),
@@ -251,7 +258,7 @@ def adapt(proposal_id: str) -> ResponseReturnValue:
             reason=form.reason.data or "",
         )
     except PassageChanged as error:
-        return _render_adapt_page(proposal_id, form=form, clash=error)
+        return _render_adapt_page(proposal_id, form=form, conflict=error)
     except ValidationError as error:
         return _render_adapt_page(proposal_id, form=form, problems=error.problems)
     return _redirect_back(_describe_acceptance(proposal_id))
@@ -261,26 +268,31 @@ def _render_adapt_page(
     proposal_id: str,
     *,
     form: AdaptForm | None = None,
-    clash: PassageChanged | None = None,
+    conflict: PassageChanged | None = None,
     problems: tuple[Any, ...] = (),
 ) -> ResponseReturnValue:
     """Render the form in which staff rewrite the passage, next to its current wording."""
-    view, now = db.read(proposals.get_proposal_with_passage, current_actor(), proposal_id=proposal_id)
-    adapt_form = form or AdaptForm(None, text=view.after)
-    adapt_form.text.set_language(view.language, is_plain=view.block is None and view.change.kind == "reword")
+    proposal, current_text = db.read(
+        proposals.get_proposal_with_passage, current_actor(), proposal_id=proposal_id
+    )
+    adapt_form = form or AdaptForm(None, text=proposal.after)
+    adapt_form.text.set_language(
+        proposal.language, is_plain=proposal.block is None and proposal.change.kind == "reword"
+    )
     adapt_form.back.data = validate_local_path(request.values.get("back")) or ""
-    adapt_form.instead_of.data = now or ""  # The next submission is checked against the wording shown here.
+    # The next submission is checked against the wording shown here.
+    adapt_form.instead_of.data = current_text or ""
     letter = db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)
     page = render_template(
         "drafting/adapt.html",
-        proposal=view,
-        now=now,
+        proposal=proposal,
+        current_text=current_text,
         form=adapt_form,
-        clash=clash,
+        conflict=conflict,
         problems=problems,
         letter=letter,
     )
-    return page, 409 if clash else 422 if problems or adapt_form.errors else 200
+    return page, 409 if conflict else 422 if problems or adapt_form.errors else 200
 
 
 # --- Discussion settings ---

@@ -31,7 +31,7 @@ def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | Non
 
 
 def build_letter_context(issue: Issue, recipient: members.Recipient) -> dict[str, Any]:
-    """Return what every email about an issued letter says: the letter, its addressees and the reader."""
+    """Return the template context that all emails about an issued letter share."""
     addressee = issue.record["addressee"]
     return {
         "reference": issue.reference,
@@ -47,7 +47,7 @@ def build_letter_context(issue: Issue, recipient: members.Recipient) -> dict[str
 def notify_status_change(
     session: Session, act: Actor, issue: Issue, supplement_round_ids: Sequence[str] = ()
 ) -> None:
-    """Queue the news that the letter was published, or else that it was withdrawn, once per recipient.
+    """Queue one email per recipient, announcing the letter's publication or, if it has ended, withdrawal.
 
     *supplement_round_ids*, oldest first, adds the recipients of the letter's supplements. Someone who was
     asked more than once for the same company gets the link to the latest round.

@@ -3,7 +3,8 @@
 Certificates expire, and CAs then stop publishing their status. A letter therefore contains the revocation
 data (OCSP responses, CRLs) that was current when it was sealed. An archival copy starts with the unchanged
 bytes of the letter, and appends newer data and a timestamp over the whole file. DocMDP "no changes" permits
-these additions (ISO 32000-2 §12.8.2.2), but Acrobat is reported to reject them, so only the letter suits it.
+these additions (ISO 32000-2 §12.8.2.2), but Acrobat is reported to reject them, so Acrobat users should open
+the letter rather than its archival copy.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from portal.letters.seal.timestamps import TimestampAuthority
 
 FIELD: Final = "Archived"
+"""The name prefix of the PDF signature fields that hold archival timestamps."""
 MAX_LETTER_CRL_BYTES: Final = 4 * 1024 * 1024
 """Larger CRLs go into the archival copy only, so that the letter can still be sent by email."""
 
@@ -39,10 +41,10 @@ class CertificateStatusError(Exception):
 
 @dataclass(frozen=True)
 class ArchivalPdf:
-    """An archival copy, its timestamp's time, and the expiry of the timestamp's certificate (UTC).
+    """An archival copy, its timestamp's time, and when the timestamp's certificate expires (*stamp_ends*).
 
-    *revocation* is True if it includes the revocation status of the seal's certificate. A self-made
-    certificate has none.
+    Times are UTC. *revocation* is True if the copy includes the revocation status of the seal's certificate.
+    A self-made certificate has none.
     """
 
     data: bytes
@@ -63,7 +65,7 @@ def collect_letter_statuses(sealer: Sealer, authority: TimestampAuthority | None
     if statuses[0].is_revoked:
         raise SealKeyError(REVOKED)
     if authority is not None:
-        statuses.append(_fetch_signer_status(_get_trial_stamp(authority), (), authority.reach))
+        statuses.append(_fetch_signer_status(_get_sample_timestamp(authority), (), authority.reach))
     for status in statuses:
         if status.error is not None:
             logger.warning("Sealing without some long-term validation data: %s", status.error)
@@ -82,8 +84,8 @@ def create_archival_pdf(
 ) -> ArchivalPdf:
     """Append validation data and a new timestamp to a sealed letter or an earlier archival copy.
 
-    *known* certificates (DER) help to complete the seal's chain, and *reach* applies to the URLs in it. Raise
-    `CertificateStatusError` or `portal.letters.seal.timestamps.TimestampError` on failure.
+    *known* certificates (DER) help to complete the seal's chain, and *reach* limits which of its URLs may
+    be fetched. Raise `CertificateStatusError` or `portal.letters.seal.timestamps.TimestampError` on failure.
     """
     from portal.letters.seal.signing_library import (
         MetadataPreservingWriter,
@@ -94,25 +96,28 @@ def create_archival_pdf(
     )
 
     reader: Any = PdfFileReader(io.BytesIO(pdf))
-    seal, earlier = reader.embedded_signatures[0], reader.embedded_timestamp_signatures
-    stamps = [*extract_tst_data_iter(seal.signer_info, signed=False), *(each.signed_data for each in earlier)]
-    stamps.append(_get_trial_stamp(authority))
-    known = [*known, *_read_store(reader, "/Certs")]
+    seal, earlier_timestamps = reader.embedded_signatures[0], reader.embedded_timestamp_signatures
+    stamps = [
+        *extract_tst_data_iter(seal.signer_info, signed=False),
+        *(each.signed_data for each in earlier_timestamps),
+    ]
+    stamps.append(_get_sample_timestamp(authority))
+    known = [*known, *_read_security_store(reader, "/Certs")]
     known += [choice.chosen.dump() for stamp in stamps for choice in stamp["certificates"]]
     statuses = []
     # A certificate that has expired since an earlier copy has no current status: that copy preserves it.
-    if not (earlier and _has_expired(seal.signed_data)):
+    if not (earlier_timestamps and _has_expired(seal.signed_data)):
         statuses.append(_require_valid(_fetch_signer_status(seal.signed_data, known, reach)))
     for stamp in {extract_certificate_info(each).signer_cert.dump(): each for each in stamps}.values():
-        if not (earlier and _has_expired(stamp)):
+        if not (earlier_timestamps and _has_expired(stamp)):
             status = _fetch_signer_status(stamp, known, authority.reach)
             # The operator cannot complete an authority's chain, so a partial one is embedded as it is.
-            is_final = status.is_revoked or is_root(status.chain[-1])
-            statuses.append(_require_valid(status) if is_final else status)
-    update = MetadataPreservingWriter(io.BytesIO(pdf))
-    embed_statuses(update, statuses)
-    stamper: Any = PdfTimeStamper(authority, field_name=f"{FIELD}{len(earlier) + 1}")
-    data = stamper.timestamp_pdf(update, "sha256").getvalue()
+            is_conclusive = status.is_revoked or is_root(status.chain[-1])
+            statuses.append(_require_valid(status) if is_conclusive else status)
+    writer = MetadataPreservingWriter(io.BytesIO(pdf))
+    embed_statuses(writer, statuses)
+    stamper: Any = PdfTimeStamper(authority, field_name=f"{FIELD}{len(earlier_timestamps) + 1}")
+    data = stamper.timestamp_pdf(writer, "sha256").getvalue()
     latest = PdfFileReader(io.BytesIO(data)).embedded_timestamp_signatures[-1]
     return ArchivalPdf(
         data=data,
@@ -129,25 +134,26 @@ def contains_seal_status(pdf: bytes) -> bool:
     reader: Any = PdfFileReader(io.BytesIO(pdf))
     certificate = reader.embedded_signatures[0].signer_cert
     return any(
-        single["cert_id"]["serial_number"].native == certificate.serial_number
-        for der in _read_store(reader, "/OCSPs")
-        for single in ocsp.OCSPResponse.load(der).response_data["responses"]
+        response["cert_id"]["serial_number"].native == certificate.serial_number
+        for der in _read_security_store(reader, "/OCSPs")
+        for response in ocsp.OCSPResponse.load(der).response_data["responses"]
     ) or (
         bool(certificate.crl_distribution_points)
         and any(
-            crl.CertificateList.load(der).issuer == certificate.issuer for der in _read_store(reader, "/CRLs")
+            crl.CertificateList.load(der).issuer == certificate.issuer
+            for der in _read_security_store(reader, "/CRLs")
         )
     )
 
 
-def _read_store(reader: Any, key: str) -> list[bytes]:
+def _read_security_store(reader: Any, key: str) -> list[bytes]:
     if "/DSS" not in reader.root or key not in reader.root["/DSS"]:
         return []
     return [bytes(reference.get_object().data) for reference in reader.root["/DSS"][key]]
 
 
-def _get_trial_stamp(authority: TimestampAuthority) -> Any:
-    """Return the authority's cached trial timestamp, which shows the certificates that it signs with."""
+def _get_sample_timestamp(authority: TimestampAuthority) -> Any:
+    """Return the authority's cached sample timestamp, which shows the certificates that it signs with."""
     return asyncio.run(authority.async_dummy_response("sha256"))["content"]
 
 

@@ -2,6 +2,9 @@
 
 Each takes a width: `DESKTOP_WIDTH`, or `PHONE_WIDTH`, at which labels go above their bars. Long labels are
 wrapped or truncated; the chart's data table has the full text.
+
+In the drawing functions, *given* is the data and *said* the chart's title and description. A shape's first
+argument names its style: for example, "plate" is a background for a segment's count.
 """
 
 from __future__ import annotations
@@ -38,7 +41,7 @@ _LABEL_COLUMN_WIDTH: Final = 150.0
 
 @dataclass(frozen=True)
 class QuorumMeter:
-    """One quorum condition: the current count, the count needed, and the count still possible.
+    """One quorum condition: the current count (`have`), the count needed, and the count still possible.
 
     `possible` assumes that everyone who has not answered approves. `shown` is the displayed value ("5 of 8").
     `depth` indents nested conditions.
@@ -55,26 +58,29 @@ class QuorumMeter:
 def draw_meters(
     given: Sequence[QuorumMeter], *, said: ChartLabels, have: str, possible: str, need: str, width: float
 ) -> ChartDrawing:
-    """Draw a bar per condition with a mark at its threshold. The string arguments label the legend."""
+    """Draw a bar per condition with a mark at its threshold.
+
+    *have*, *possible* and *need* are the legend's labels.
+    """
     entries = [("have", have), *([("open", possible)] if possible else []), ("need", need)]
-    shapes, y = draw_legend(entries, width) if given else ((), 0.0)
-    drawn: list[Shape] = [*shapes]
+    legend, y = draw_legend(entries, width) if given else ((), 0.0)
+    shapes: list[Shape] = [*legend]
     for meter in given:
         left = meter.depth * 18.0
         available = width - left
         for number, line in enumerate(wrap_label(meter.label, available, 3)):
-            drawn.append(ChartText("label", left, y + 13 + number * CHART_LINE_HEIGHT, line))
+            shapes.append(ChartText("label", left, y + 13 + number * CHART_LINE_HEIGHT, line))
         y += len(wrap_label(meter.label, available, 3)) * CHART_LINE_HEIGHT + 6
-        drawn += _draw_meter(meter, left, y, available)
+        shapes += _draw_meter(meter, left, y, available)
         y += _BAR_HEIGHT + 20
-    return ChartDrawing(said, width, max(y, 1.0), tuple(drawn))
+    return ChartDrawing(said, width, max(y, 1.0), tuple(shapes))
 
 
 def _draw_meter(meter: QuorumMeter, x: float, y: float, available: float) -> list[Shape]:
     value_text = truncate_to_width(meter.shown, available * 0.5)
     length = available - estimate_text_width(value_text) - 14
-    most = max(meter.have, meter.need, meter.possible, 1)
-    have, possible, need = (max(n, 0) / most * length for n in (meter.have, meter.possible, meter.need))
+    scale_max = max(meter.have, meter.need, meter.possible, 1)
+    have, possible, need = (max(n, 0) / scale_max * length for n in (meter.have, meter.possible, meter.need))
     return [
         ChartRect("track", x, y, length, _BAR_HEIGHT),
         *draw_bar("open", x + have, y, max(possible - have, 0.0), _BAR_HEIGHT),
@@ -106,56 +112,60 @@ def draw_stacked_bars(
     given: Sequence[StackedBar], *, said: ChartLabels, names: Sequence[str], width: float
 ) -> ChartDrawing:
     """Draw a stacked bar per label, scaled so that the longest fills the width, with segment counts."""
-    shapes, y = draw_legend(list(zip(SEGMENT_STYLES, names, strict=False)), width) if given else ((), 0.0)
-    drawn: list[Shape] = [*shapes]
-    longest = max((stack.total for stack in given), default=0) or 1
-    beside = width >= DESKTOP_WIDTH
-    left = _LABEL_COLUMN_WIDTH if beside else 0.0
-    end = estimate_text_width(str(longest)) + 10
+    legend, y = draw_legend(list(zip(SEGMENT_STYLES, names, strict=False)), width) if given else ((), 0.0)
+    shapes: list[Shape] = [*legend]
+    max_total = max((stack.total for stack in given), default=0) or 1
+    labels_on_left = width >= DESKTOP_WIDTH
+    left = _LABEL_COLUMN_WIDTH if labels_on_left else 0.0
+    total_label_width = estimate_text_width(str(max_total)) + 10
     for stack in given:
-        lines = wrap_label(stack.label, left - 12 if beside else width, 2)
-        tall = 22.0
-        first = y + (tall - (len(lines) - 1) * CHART_LINE_HEIGHT) / 2 + 4.5 if beside else y + 13
-        drawn += [
+        lines = wrap_label(stack.label, left - 12 if labels_on_left else width, 2)
+        bar_height = 22.0
+        label_y = (
+            y + (bar_height - (len(lines) - 1) * CHART_LINE_HEIGHT) / 2 + 4.5 if labels_on_left else y + 13
+        )
+        shapes += [
             ChartText(
                 "label",
-                left - 12 if beside else 0.0,
-                first + n * CHART_LINE_HEIGHT,
+                left - 12 if labels_on_left else 0.0,
+                label_y + n * CHART_LINE_HEIGHT,
                 line,
-                "end" if beside else "start",
+                "end" if labels_on_left else "start",
             )
             for n, line in enumerate(lines)
         ]
-        y += 0.0 if beside else len(lines) * CHART_LINE_HEIGHT + 2
-        drawn += _draw_stack(stack, left, y, width - left - end, longest, tall)
-        y += tall + 12 + (max(len(lines) - 1, 0) * 6 if beside else 0.0)
-    return ChartDrawing(said, width, max(y, 1.0), tuple(drawn))
+        y += 0.0 if labels_on_left else len(lines) * CHART_LINE_HEIGHT + 2
+        shapes += _draw_stack(stack, left, y, width - left - total_label_width, max_total, bar_height)
+        y += bar_height + 12 + (max(len(lines) - 1, 0) * 6 if labels_on_left else 0.0)
+    return ChartDrawing(said, width, max(y, 1.0), tuple(shapes))
 
 
 def _draw_stack(
-    stack: StackedBar, x: float, y: float, available: float, longest: int, tall: float
+    stack: StackedBar, x: float, y: float, available: float, max_total: int, bar_height: float
 ) -> list[Shape]:
-    drawn: list[Shape] = []
-    for style, part in zip(SEGMENT_STYLES, stack.parts, strict=False):
-        wide = part / longest * available
-        drawn += draw_bar(style, x, y, wide, tall)
-        text = str(part)
-        need = estimate_text_width(text) + 6
-        if part and wide >= need:
-            middle = x + wide / 2
+    shapes: list[Shape] = []
+    for style, count in zip(SEGMENT_STYLES, stack.parts, strict=False):
+        segment_width = count / max_total * available
+        shapes += draw_bar(style, x, y, segment_width, bar_height)
+        text = str(count)
+        text_width = estimate_text_width(text) + 6
+        if count and segment_width >= text_width:
+            middle = x + segment_width / 2
             if style != "have":
-                drawn.append(ChartRect("plate", middle - need / 2, y + 3, need, tall - 6))
-            drawn.append(
-                ChartText("on" if style == "have" else "value", middle, y + tall / 2 + 4.5, text, "middle")
+                shapes.append(ChartRect("plate", middle - text_width / 2, y + 3, text_width, bar_height - 6))
+            shapes.append(
+                ChartText(
+                    "on" if style == "have" else "value", middle, y + bar_height / 2 + 4.5, text, "middle"
+                )
             )
-        x += wide
-    drawn.append(ChartText("value", x + 8, y + tall / 2 + 4.5, str(stack.total)))
-    return drawn
+        x += segment_width
+    shapes.append(ChartText("value", x + 8, y + bar_height / 2 + 4.5, str(stack.total)))
+    return shapes
 
 
 # --- Works by kind and year ---
 
-_SPANS: Final = (1, 2, 5, 10, 20, 25, 50, 100)
+_BIN_SIZES: Final = (1, 2, 5, 10, 20, 25, 50, 100)
 
 
 def get_year_bins(years: Iterable[int], most: int = 16) -> tuple[tuple[int, int], ...]:
@@ -163,11 +173,11 @@ def get_year_bins(years: Iterable[int], most: int = 16) -> tuple[tuple[int, int]
     ordered = sorted(years)
     if not ordered:
         return ()
-    for span in _SPANS:
-        first, last = ordered[0] // span * span, ordered[-1] // span * span
-        if (last - first) // span < most:
+    for bin_size in _BIN_SIZES:
+        first, last = ordered[0] // bin_size * bin_size, ordered[-1] // bin_size * bin_size
+        if (last - first) // bin_size < most:
             break
-    return tuple((start, start + span - 1) for start in range(first, last + 1, span))
+    return tuple((start, start + bin_size - 1) for start in range(first, last + 1, bin_size))
 
 
 def bin_by_year(
@@ -201,79 +211,85 @@ def draw_year_histograms(
     Each column shows its count if there is space.
     """
     bins, rows = bin_by_year(counts)
-    has_unknown = any(unknown_ for _, unknown_ in rows.values())
-    beside = width >= DESKTOP_WIDTH
-    left = _LABEL_COLUMN_WIDTH if beside else 0.0
+    has_unknown = any(undated for _, undated in rows.values())
+    labels_on_left = width >= DESKTOP_WIDTH
+    left = _LABEL_COLUMN_WIDTH if labels_on_left else 0.0
     column_count = len(bins) + (1 if has_unknown else 0)
-    last = estimate_text_width(unknown) + 8 if has_unknown else 0.0
+    unknown_width = estimate_text_width(unknown) + 8 if has_unknown else 0.0
     available = width - left
-    step = min((available - last) / len(bins), 64.0) if bins else 0.0
-    most = max((n for row, other in rows.values() for n in (*row, other)), default=0) or 1
-    drawn: list[Shape] = []
+    bin_width = min((available - unknown_width) / len(bins), 64.0) if bins else 0.0
+    max_count = max((n for row, undated in rows.values() for n in (*row, undated)), default=0) or 1
+    shapes: list[Shape] = []
     y = 0.0
-    for label, (row, other) in rows.items():
-        total = f"{label} {sum(row) + other}"
-        lines = wrap_label(total, left - 12 if beside else width, 2)
-        y += 6.0 if beside else len(lines) * CHART_LINE_HEIGHT + 12
-        base = y + 52
-        first = (
-            base - 6 - (len(lines) - 1) * CHART_LINE_HEIGHT
-            if beside
+    for label, (row, undated) in rows.items():
+        caption = f"{label} {sum(row) + undated}"
+        lines = wrap_label(caption, left - 12 if labels_on_left else width, 2)
+        y += 6.0 if labels_on_left else len(lines) * CHART_LINE_HEIGHT + 12
+        axis_y = y + 52
+        label_y = (
+            axis_y - 6 - (len(lines) - 1) * CHART_LINE_HEIGHT
+            if labels_on_left
             else y - (len(lines) - 1) * CHART_LINE_HEIGHT - 4
         )
-        drawn += [
+        shapes += [
             ChartText(
                 "label",
-                left - 12 if beside else 0.0,
-                first + n * CHART_LINE_HEIGHT,
+                left - 12 if labels_on_left else 0.0,
+                label_y + n * CHART_LINE_HEIGHT,
                 line,
-                "end" if beside else "start",
+                "end" if labels_on_left else "start",
             )
             for n, line in enumerate(lines)
         ]
-        for index, n in enumerate((*row, other)[:column_count] if has_unknown else row):
-            at = left + index * step if index < len(bins) else left + len(bins) * step + 8
-            drawn += _draw_column(n, at, base, (step or 40.0) * 0.8, most, width)
-        drawn.append(Polyline("axis", (((left, base), (left + len(bins) * step + last, base)),)))
-        y = base
+        for index, n in enumerate((*row, undated)[:column_count] if has_unknown else row):
+            column_x = left + index * bin_width if index < len(bins) else left + len(bins) * bin_width + 8
+            shapes += _draw_column(n, column_x, axis_y, (bin_width or 40.0) * 0.8, max_count, width)
+        shapes.append(
+            Polyline("axis", (((left, axis_y), (left + len(bins) * bin_width + unknown_width, axis_y)),))
+        )
+        y = axis_y
     if rows:
-        end = left + len(bins) * step + (4 if has_unknown else 40)
-        drawn += _draw_year_labels(bins, left, y + CHART_LINE_HEIGHT, step, min(end, width))
+        labels_right = left + len(bins) * bin_width + (4 if has_unknown else 40)
+        shapes += _draw_year_labels(bins, left, y + CHART_LINE_HEIGHT, bin_width, min(labels_right, width))
         if has_unknown:
-            drawn.append(ChartText("label", left + len(bins) * step + 8, y + CHART_LINE_HEIGHT, unknown))
+            shapes.append(
+                ChartText("label", left + len(bins) * bin_width + 8, y + CHART_LINE_HEIGHT, unknown)
+            )
         y += CHART_LINE_HEIGHT + 6
-    return ChartDrawing(said, width, max(y, 1.0), tuple(drawn))
+    return ChartDrawing(said, width, max(y, 1.0), tuple(shapes))
 
 
-def _draw_column(n: int, x: float, base: float, wide: float, most: int, canvas_width: float) -> list[Shape]:
-    if not n:
+def _draw_column(
+    count: int, x: float, axis_y: float, width: float, max_count: int, canvas_width: float
+) -> list[Shape]:
+    if not count:
         return []
-    tall = max(n / most * 36, 2.0)
-    drawn = [*draw_bar("have", x, base - tall, max(wide, 1.5), tall)]
-    text = str(n)
-    half = estimate_text_width(text) / 2
-    if half <= wide * 0.625:
+    height = max(count / max_count * 36, 2.0)
+    shapes = [*draw_bar("have", x, axis_y - height, max(width, 1.5), height)]
+    text = str(count)
+    half_width = estimate_text_width(text) / 2
+    if half_width <= width * 0.625:
         # A count may be wider than its column, so keep it inside the canvas.
-        middle = min(max(x + max(wide, 1.5) / 2, half), canvas_width - half)
-        drawn.append(ChartText("value", middle, base - tall - 3, text, "middle"))
-    return drawn
+        middle = min(max(x + max(width, 1.5) / 2, half_width), canvas_width - half_width)
+        shapes.append(ChartText("value", middle, axis_y - height - 3, text, "middle"))
+    return shapes
 
 
 def _draw_year_labels(
-    bins: Sequence[tuple[int, int]], left: float, y: float, step: float, end: float
+    bins: Sequence[tuple[int, int]], left: float, y: float, bin_width: float, right: float
 ) -> list[Shape]:
     """Label every nth bin, so that the labels do not overlap."""
     if not bins:
         return []
     labels = [format_year_range(span) for span in bins]
-    every = max(1, -(-int(max(map(estimate_text_width, labels)) + 12) // max(int(step), 1)))
-    drawn: list[Shape] = []
-    free = 0.0
-    for index in range(0, len(bins), every):
-        half = estimate_text_width(labels[index]) / 2
+    stride = max(1, -(-int(max(map(estimate_text_width, labels)) + 12) // max(int(bin_width), 1)))
+    shapes: list[Shape] = []
+    next_free_x = 0.0
+    for index in range(0, len(bins), stride):
+        half_width = estimate_text_width(labels[index]) / 2
         # Centre it under its column, but inside the canvas.
-        middle = min(max(left + (index + 0.4) * step, half), end - half)
-        if middle - half >= free:
-            drawn.append(ChartText("label", middle, y, labels[index], "middle"))
-            free = middle + half + 8
-    return drawn
+        middle = min(max(left + (index + 0.4) * bin_width, half_width), right - half_width)
+        if middle - half_width >= next_free_x:
+            shapes.append(ChartText("label", middle, y, labels[index], "middle"))
+            next_free_x = middle + half_width + 8
+    return shapes

@@ -26,7 +26,7 @@ from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
-_ORDERS = [
+_ORDER_RULE_CHOICES = [
     ("gojuon", _l("Japanese kana order")),
     ("alphabetical", _l("Alphabetical, by Latin-script name")),
     ("category", _l("By category, then in Japanese kana order")),
@@ -46,7 +46,10 @@ class TimeZoneField(SelectField):  # type: ignore[misc]  # WTForms has no type h
 
 
 class SettingsForm(Form):
-    """A group of the association's settings. Subclasses extend `choices` and `_get_initial_values`."""
+    """A group of the association's settings. Subclasses extend `choices` and `_get_initial_values`.
+
+    ``shown`` is the digest of the settings that the page displayed, used to detect a concurrent edit.
+    """
 
     shown = HiddenField()
 
@@ -79,7 +82,7 @@ class AssociationDetailsForm(SettingsForm):
     language = SelectField(_l("Default email language"), choices=list(LANGUAGE_NAMES.items()))
     timezone = TimeZoneField(_l("Time zone"))
     calendar = SelectField(_l("Year format in Japanese dates"), choices=CALENDAR_CHOICES)
-    order_rule = SelectField(_l("Order of signatories"), [Optional()], choices=_ORDERS)
+    order_rule = SelectField(_l("Order of signatories"), [Optional()], choices=_ORDER_RULE_CHOICES)
 
     def validate_country(self, field: Field) -> None:
         """Require a country's name or code."""

@@ -23,8 +23,8 @@ ASSURANCE_BINDING: Final = "assurance"
 
 def change_assurance(session: Session, act: Actor, *, level: Assurance) -> bool:
     """Set the assurance level of future votes and return whether it changed. Requires a step-up."""
-    about = step_up_binding_with_input(step_up_binding(ASSURANCE_BINDING), [level.value])
-    require_permission(act, Permission.association_govern, about=about)
+    binding = step_up_binding_with_input(step_up_binding(ASSURANCE_BINDING), [level.value])
+    require_permission(act, Permission.association_govern, about=binding)
     row = db.lock_row(session, Association, 1)
     before = get_association(session).assurance
     if before is level:
@@ -54,7 +54,9 @@ def resolve_time_zone(association: AssociationView | None, settings: Settings) -
 DEFAULT_VOTE_REMINDER_DAYS: Final = (7, 3, 1)
 """Default days before a vote's deadline on which members that have not answered are reminded."""
 VOTE_SETTING: Final = "vote_reminders"
+"""The key of the reminder days in the association's settings."""
 VOTE_LAST_DAY: Final = 60
+"""The maximum number of days before the deadline for which a reminder can be set."""
 DEFAULT_MAX_VOTE_REMINDERS: Final = 5
 """Default maximum reminders per member per vote, automatic and manual combined."""
 MAX_VOTE_REMINDERS_SETTING: Final = "vote_reminders_most"
@@ -62,14 +64,14 @@ MAX_VOTE_REMINDERS_SETTING: Final = "vote_reminders_most"
 
 def get_vote_reminder_days(settings: Mapping[str, Any]) -> tuple[int, ...]:
     """Return the reminder days before a vote's deadline, descending. Empty means no reminders."""
-    chosen = settings.get(VOTE_SETTING)
-    if not isinstance(chosen, list):
+    configured = settings.get(VOTE_SETTING)
+    if not isinstance(configured, list):
         return DEFAULT_VOTE_REMINDER_DAYS
-    days = {day for day in chosen if isinstance(day, int) and 1 <= day <= VOTE_LAST_DAY}
+    days = {day for day in configured if isinstance(day, int) and 1 <= day <= VOTE_LAST_DAY}
     return tuple(sorted(days, reverse=True))
 
 
 def get_max_vote_reminders(settings: Mapping[str, Any]) -> int:
     """Return the maximum reminders per member per vote. 0 also disables manual reminders."""
-    chosen = settings.get(MAX_VOTE_REMINDERS_SETTING)
-    return chosen if isinstance(chosen, int) and chosen >= 0 else DEFAULT_MAX_VOTE_REMINDERS
+    configured = settings.get(MAX_VOTE_REMINDERS_SETTING)
+    return configured if isinstance(configured, int) and configured >= 0 else DEFAULT_MAX_VOTE_REMINDERS

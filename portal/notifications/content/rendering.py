@@ -10,6 +10,9 @@ context it receives:
 - ``base_url``: a line that starts with it becomes a link, or the button if the email has no other.
 - ``attached``: whether the message's stored files are attached. ``attach_text(name, text)`` adds a text file.
 
+Three filters format ISO 8601 values: ``when`` (date and time), ``day`` (the date in the reader's time zone)
+and ``date`` (the date as given).
+
 Blocks and ``base_url`` are written into the text as markers that nobody can guess, so nothing that a user
 wrote can become a link or a button.
 """
@@ -102,8 +105,8 @@ class _TemplateHelpers:
 
     def facts(self, *rows: tuple[str, object]) -> str:
         """Add labelled values, leaving out the empty ones."""
-        filled = tuple((label, _to_one_line(str(value))) for label, value in rows if value)
-        return self._add(Facts(filled, self.colon)) if filled else ""
+        non_empty = tuple((label, _to_one_line(str(value))) for label, value in rows if value)
+        return self._add(Facts(non_empty, self.colon)) if non_empty else ""
 
     def quote(self, text: str | None) -> str:
         return self._add(Quotation(tuple(text.strip().splitlines()))) if text and text.strip() else ""
@@ -144,10 +147,11 @@ def render_message(
     branding: Branding,
     omitted_files: Sequence[str] = (),
 ) -> RenderedEmail:
-    """Render *template* with *values*, formatting dates as *to* prefers.
+    """Render *template* with *values*, formatting dates according to the recipient's preferences (*to*).
 
-    *omitted_files* names the files that could not be attached. Raises `PermanentMailError` if the template is
-    missing, fails to render, or has no subject or body.
+    The mailer *mail* supplies the base URL and the default time zone. *omitted_files* names the files that
+    could not be attached. Raises `PermanentMailError` if the template is missing, fails to render, or has no
+    subject or body.
     """
     style = DateStyle(language, (to and to.zone) or mail.timezone, era=bool(to and to.era))
     association = _localize(branding.names or values.get("association_names"), language)
@@ -169,8 +173,8 @@ def render_message(
         text = _get_environment(style).get_template(f"{template}.txt").render(variables)
     except (jinja2.TemplateError, KeyError, TypeError, ValueError) as error:
         raise PermanentMailError(f"{template}.txt: {type(error).__name__}: {error}") from error
-    first, _, body = text.partition("\n")
-    if not first.startswith("Subject: ") or not body.strip():
+    subject_line, _, body = text.partition("\n")
+    if not subject_line.startswith("Subject: ") or not body.strip():
         raise PermanentMailError(f"{template}.txt must begin with a line “Subject: …” and have a text")
     notes = [
         msg("%(name)s could not be attached. Download it using the link above.", name=name)
@@ -180,7 +184,7 @@ def render_message(
         notes.append(msg("Kind regards,"))
     return RenderedEmail(
         # Collapse whitespace, so that a line break in a name cannot inject a header.
-        subject=" ".join(first.removeprefix("Subject: ").replace(_URL_MARKER, mail.base_url).split()),
+        subject=" ".join(subject_line.removeprefix("Subject: ").replace(_URL_MARKER, mail.base_url).split()),
         language=language,
         association=association,
         blocks=(*_parse_blocks(body, helpers), *(Paragraph((note.render(language),)) for note in notes)),
@@ -226,7 +230,7 @@ def _format_names(names: Sequence[str | Mapping[str, str]], language: str) -> st
     )
 
 
-def _drop_doubled_stops(text: str, params: Mapping[str, object]) -> str:
+def _remove_duplicate_full_stops(text: str, params: Mapping[str, object]) -> str:
     """Remove the sentence's full stop after a value that ends with its own, such as "Aoba Studio Inc."."""
     for value in params.values():
         if isinstance(value, str) and value.endswith(".") and value.strip("."):
@@ -250,12 +254,14 @@ def _get_environment(style: DateStyle) -> jinja2.Environment:
     language = style.language
 
     def translate(msgid: str, /, **params: object) -> str:
-        return _drop_doubled_stops(msg(msgid, **params).render(language), params)
+        return _remove_duplicate_full_stops(msg(msgid, **params).render(language), params)
 
-    def translate_n(singular: str, plural: str, n: int, /, **params: object) -> str:
-        return _drop_doubled_stops(msg_plural(singular, plural, n, **params).render(language), params)
+    def translate_plural(singular: str, plural: str, n: int, /, **params: object) -> str:
+        return _remove_duplicate_full_stops(
+            msg_plural(singular, plural, n, **params).render(language), params
+        )
 
-    environment.globals.update(_=translate, gettext=translate, ngettext=translate_n, language=language)
+    environment.globals.update(_=translate, gettext=translate, ngettext=translate_plural, language=language)
     environment.filters.update(
         in_language=lambda texts: _localize(texts, language),
         name_list=lambda names: _format_names(names, language),

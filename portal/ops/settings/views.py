@@ -84,15 +84,15 @@ def seal() -> ResponseReturnValue:
 
     def save() -> LazyMessage:
         act = form.verify_step_up()
-        changes.require_editable(act, settings, Section.seal)  # Before the file is opened.
-        _count_test(Section.seal)
+        changes.require_editable(act, settings, Section.seal)  # Check access before parsing the upload.
+        _enforce_test_rate_limit(Section.seal)
         try:
-            checked = seals.check_upload(
+            validated_seal = seals.check_upload(
                 form.file.data.read(), form.file_password.data or "", settings, act.at
             )
         except SealKeyError as error:
             raise ValidationError([FieldError("file", error.sentence)]) from error
-        db.run(changes.save_seal, act, settings=settings, seal=checked)
+        db.run(changes.save_seal, act, settings=settings, seal=validated_seal)
         return msg("Seal certificate installed.")
 
     return _handle_form(form, save, _render_seal, "settings.seal")
@@ -130,7 +130,7 @@ def timestamps() -> ResponseReturnValue:
 
 @route(bp, "/settings/timestamps/test", PERMISSION, methods=["POST"])
 def test_timestamps() -> ResponseReturnValue:
-    """Request one trial time stamp with the saved settings."""
+    """Request a test time stamp with the saved settings."""
     from portal.letters.seal.timestamps import check_authority
 
     def check(settings: Settings) -> LazyMessage:
@@ -212,7 +212,7 @@ def _run_test(
     endpoint: str,
 ) -> ResponseReturnValue:
     """Call *test* with the saved settings and redirect to *endpoint*, or show its error above *form*."""
-    _count_test(form.section)
+    _enforce_test_rate_limit(form.section)
     installation = current_installation().current()
     if problem := installation.unreadable_settings.get(form.section):
         form.problems = (FieldError("", problem),)
@@ -222,7 +222,7 @@ def _run_test(
     return render(form), form.status_code
 
 
-def _count_test(section: Section) -> None:
+def _enforce_test_rate_limit(section: Section) -> None:
     with db.guard_use_cases(None):  # A failed attempt must not mark the form as submitted.
         db.run(changes.count_test, current_actor(), section=section)
 

@@ -1,4 +1,7 @@
-"""The pages of a visitor with a sign-on link: the letter and its form, the code, and the request's state."""
+"""Public pages for a sign-on link, through which anyone can ask to sign a letter.
+
+They show the letter with its form, ask for the emailed code, and report the request's status.
+"""
 
 from __future__ import annotations
 
@@ -70,8 +73,8 @@ class _SignOnForm(LinkForm):
         )
 
 
-def _unlisted(view: _View) -> _View:
-    """Keep a view's URL from search engines and other sites, and answer alike for every invalid token."""
+def _hide_token_url(view: _View) -> _View:
+    """Hide a view's URL from search engines and other sites, and show one page for all invalid tokens."""
 
     @wraps(view)
     def wrapper(token: str) -> ResponseReturnValue:
@@ -89,7 +92,7 @@ def _unlisted(view: _View) -> _View:
 
 @public(bp, "/sign-on/<token>", ("GET", "POST"), most_bytes=MAX_LOGO_BYTES + (1 << 20))
 @needs_emailed_code
-@_unlisted
+@_hide_token_url
 def sign_on(token: str) -> ResponseReturnValue:
     """Show the letter and the form. Posting it emails a code, and posting the code confirms the request."""
     act, form = current_actor(), _SignOnForm()
@@ -97,16 +100,16 @@ def sign_on(token: str) -> ResponseReturnValue:
     action = request.form.get("do", "confirm" if "email_code" in request.form else "submit")
     if request.method == "GET" or action == "change" or not form.validate():
         return _render_form(page, form)
-    own_token = form.request_token.data or ""
+    request_token = form.request_token.data or ""
     try:
         if action == "confirm":
             requests.confirm_request(
-                act, token=token, request_token=own_token, code=form.email_code.data or ""
+                act, token=token, request_token=request_token, code=form.email_code.data or ""
             )
-            return redirect(url_for("sending.sign_on_status", token=own_token), 303)
+            return redirect(url_for("sending.sign_on_status", token=request_token), 303)
         application, files = form.read_application(), current_installation().files
         form.request_token.data = requests.submit_request(
-            act, token=token, application=application, files=files, earlier=own_token
+            act, token=token, application=application, files=files, earlier=request_token
         )
     except NotFound:
         raise
@@ -119,14 +122,20 @@ def sign_on(token: str) -> ResponseReturnValue:
 def _render_form(
     page: requests.SignOnPage, form: _SignOnForm, problems: tuple[FieldError, ...] = ()
 ) -> tuple[str, int]:
-    view = page.round
+    round_view = page.round
     if not form.is_submitted():
         form.fill_consents(None)
-    restrict_consent_choices(form, view.frame, "")
-    digests = {"revision": view.revision_digest, "consents": view.consent_digest, "frame": view.frame_digest}
+    restrict_consent_choices(form, round_view.frame, "")
+    digests = {
+        "revision": round_view.revision_digest,
+        "consents": round_view.consent_digest,
+        "frame": round_view.frame_digest,
+    }
     problems = merge_form_errors(refresh_digest_fields(form, digests, STALE_CONTENT_MESSAGES), problems)
-    code = choose_text_language(page.document)
-    html = render_template("sending/sign_on.html", page=page, form=form, problems=problems, code=code)
+    text_language = choose_text_language(page.document)
+    html = render_template(
+        "sending/sign_on.html", page=page, form=form, problems=problems, text_language=text_language
+    )
     return html, 422 if problems or form.errors else 200
 
 
@@ -144,18 +153,18 @@ def _render_code(
 
 
 @public(bp, "/sign-on/<token>/image")
-@_unlisted
+@_hide_token_url
 def sign_on_image(token: str) -> ResponseReturnValue:
-    """Return the image with the file digest ``of``, if the text that the link shows has it."""
+    """Return the image whose digest is the query parameter ``of``, if it is in the linked letter."""
     texts = db.read(requests.load_page, current_actor(), token=token).document.sections.values()
-    file = request.args.get("of", "")
-    if all(image.file != file for sections in texts for image in list_body_images(sections)):
+    file_digest = request.args.get("of", "")
+    if all(image.file != file_digest for sections in texts for image in list_body_images(sections)):
         raise NotFound
-    return send_image(file)
+    return send_image(file_digest)
 
 
 @public(bp, "/sign-on/requests/<token>", ("GET", "POST"), most_bytes=10_000)
-@_unlisted
+@_hide_token_url
 def sign_on_status(token: str) -> ResponseReturnValue:
     """Show a request to its sender. Once it is accepted, posting leads to the signer's personal link."""
     if request.method == "POST":

@@ -24,7 +24,7 @@ MAX_SEARCH_LENGTH: Final = 200
 
 @dataclass(frozen=True)
 class TableColumn:
-    """A table column. ``falls`` makes it sort in descending order by default."""
+    """A table column. ``sorts`` means that it is sortable, and ``falls`` that it defaults to descending."""
 
     name: str
     label: Any
@@ -46,8 +46,9 @@ class TableFilter:
 class TableSpec:
     """The columns, filters and defaults of a table.
 
-    ``sort`` is the default sort column and ``size`` the number of rows per page. ``text`` is the label of the
-    search field (None for no search field) and ``text_name`` its query parameter.
+    ``sort`` is the default sort column, ``choices`` the filters and ``size`` the number of rows per page.
+    ``text`` is the label of the search field (None for no search field) and ``text_name`` its query
+    parameter.
     """
 
     columns: tuple[TableColumn, ...]
@@ -70,7 +71,10 @@ class TableSpec:
 
 @dataclass(frozen=True)
 class TableQuery:
-    """The requested sort order, page and filters. ``chosen`` omits filters that are not set."""
+    """The requested sort order, page, search ``text`` and filters.
+
+    ``chosen`` maps the name of each filter that is set to its value. Functions take a query as *asked*.
+    """
 
     sort: str
     descending: bool
@@ -94,15 +98,16 @@ def parse_table_query(spec: TableSpec, query: Mapping[str, str]) -> TableQuery:
     column = spec.column(query.get(SORT, "")) or spec.column(spec.sort)
     assert column is not None, f"the list is sorted by {spec.sort}, which is no column"
     descending = column.falls if query.get(ORDER) not in {"asc", "desc"} else query.get(ORDER) == "desc"
-    number = query.get(PAGE, "")
-    page = int(number) if number.isascii() and number.isdigit() and len(number) < 9 else 1
-    chosen = {
-        choice.name: query[choice.name]
-        for choice in spec.choices
-        if query.get(choice.name, "") and query[choice.name] in {value for value, _ in choice.options}
+    page_text = query.get(PAGE, "")
+    page = int(page_text) if page_text.isascii() and page_text.isdigit() and len(page_text) < 9 else 1
+    filters = {
+        table_filter.name: query[table_filter.name]
+        for table_filter in spec.choices
+        if query.get(table_filter.name, "")
+        and query[table_filter.name] in {value for value, _ in table_filter.options}
     }
     text = query.get(spec.text_name, "").strip()[:MAX_SEARCH_LENGTH] if spec.text is not None else ""
-    return TableQuery(column.name, descending, max(page, 1), text, chosen, query.get(SELECT) == "all")
+    return TableQuery(column.name, descending, max(page, 1), text, filters, query.get(SELECT) == "all")
 
 
 def to_query_parameters(spec: TableSpec, asked: TableQuery) -> dict[str, str]:
@@ -163,8 +168,8 @@ def sort_and_paginate(
 
 def paginate_rows(spec: TableSpec, asked: TableQuery, rows: Sequence[T]) -> TablePage[T]:
     """Return the requested page of *rows*, which are already filtered and sorted."""
-    page, pages, first = get_page_bounds(len(rows), asked.page, spec.size)
-    return TablePage(tuple(rows[first : first + spec.size]), page, pages, len(rows))
+    page, pages, offset = get_page_bounds(len(rows), asked.page, spec.size)
+    return TablePage(tuple(rows[offset : offset + spec.size]), page, pages, len(rows))
 
 
 def sort_rows(rows: Iterable[T], key: Callable[[T], Any], *, descending: bool) -> Sequence[T]:

@@ -39,8 +39,8 @@ from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfRow
 
 # Above this many rows, the schedule is tagged for screen readers by page instead of by cell. A structure
 # element for every cell would make the file several times larger than its text.
-_TAGGED_ROWS = 300
-_IMAGE = (240.0, 135.0)
+_MAX_CELL_TAGGED_ROWS = 300
+_MAX_IMAGE_SIZE = (240.0, 135.0)
 """Maximum size of an exhibit's image in points, so that three fit on a page with their text."""
 
 
@@ -96,36 +96,43 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     If any work has creators, they take the column of the other titles, which move below the title.
     """
     languages = letter.languages
-    identified = any(work.identifiers for work in works)
-    credited = any(work.creators for work in works)
-    marked = any(work.in_published_list for work in works)
-    widths = [44.0 if marked else 34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
-    rest = WIDTH - sum(widths)
-    widths[1] = rest * (0.6 if credited else 0.47)
-    widths[2] = rest - widths[1]
+    has_identifiers = any(work.identifiers for work in works)
+    has_creators = any(work.creators for work in works)
+    has_list_matches = any(work.in_published_list for work in works)
+    widths = [44.0 if has_list_matches else 34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if has_identifiers else 0.0]
+    remaining_width = WIDTH - sum(widths)
+    widths[1] = remaining_width * (0.6 if has_creators else 0.47)
+    widths[2] = remaining_width - widths[1]
     kind = "kind" if letter.record["layout"] < 5 else "type"
-    heads = ["number", "title", "creators" if credited else "title_other", kind, "year", "identifiers"]
+    header_keys = [
+        "number",
+        "title",
+        "creators" if has_creators else "title_other",
+        kind,
+        "year",
+        "identifiers",
+    ]
     columns = [
         PdfColumn(
-            multilingual_label(head, languages, "\n"),
+            multilingual_label(header_key, languages, "\n"),
             width,
             "left",
-            GREY if head == "number" and not marked else BLACK,
+            GREY if header_key == "number" and not has_list_matches else BLACK,
         )
-        for head, width in zip(heads, widths, strict=True)
+        for header_key, width in zip(header_keys, widths, strict=True)
         if width
     ]
     rows: list[PdfRow | GroupHeading] = []
     kinds = {name: get_work_kind_label(name, letter.main_language) for name in {work.kind for work in works}}
-    with_variants = _find_members_with_glyph_variants(letter)
+    variant_members = _find_members_with_glyph_variants(letter)
     for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
         group = list(owned)
         owner_languages = {
-            with_variants[name]["language"] if name in with_variants else "" for name in english
+            variant_members[name]["language"] if name in variant_members else "" for name in english
         }
         owner_language = owner_languages.pop() if len(owner_languages) == 1 else ""
         names = (
-            [get_localized_name(with_variants[name]["names"], owner_language) for name in english]
+            [get_localized_name(variant_members[name]["names"], owner_language) for name in english]
             if owner_language
             else japanese
         )
@@ -137,11 +144,17 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
             )
         )
         rows += [
-            _build_work_row(work, kinds[work.kind], owner_language, identified=identified, credited=credited)
+            _build_work_row(
+                work,
+                kinds[work.kind],
+                owner_language,
+                has_identifiers=has_identifiers,
+                has_creators=has_creators,
+            )
             for work in group
         ]
     return TableBlock(
-        columns, rows, _build_table_style(letter, "cells" if len(works) <= _TAGGED_ROWS else "page")
+        columns, rows, _build_table_style(letter, "cells" if len(works) <= _MAX_CELL_TAGGED_ROWS else "page")
     )
 
 
@@ -169,18 +182,18 @@ def _format_works_count(letter: LayoutContext, n: int) -> str:
 
 
 def _build_work_row(
-    work: ScheduleRow, kind_label: str, owner_language: str, *, identified: bool, credited: bool
+    work: ScheduleRow, kind_label: str, owner_language: str, *, has_identifiers: bool, has_creators: bool
 ) -> PdfRow:
     """Build a work's row. The title is set in the owner's language unless it is the Japanese title."""
     japanese = "" if work.title_ja == work.title else work.title_ja
     english = "" if work.title_en in {work.title, work.title_ja} else work.title_en
-    others = f"{japanese} / {english}" if japanese and english else japanese or english
+    other_titles = f"{japanese} / {english}" if japanese and english else japanese or english
     year = "" if work.year is None else str(work.year)
-    text = f"{work.title}\n{others}" if credited and others else work.title
+    text = f"{work.title}\n{other_titles}" if has_creators and other_titles else work.title
     title = LocalizedCell(text, owner_language) if owner_language and work.title != work.title_ja else text
     number = f"{work.number} {MARK}" if work.in_published_list else str(work.number)
-    row = (number, title, "; ".join(work.creators) if credited else others, kind_label, year)
-    return (*row, VALUE_SEPARATOR.join(work.identifiers)) if identified else row
+    row = (number, title, "; ".join(work.creators) if has_creators else other_titles, kind_label, year)
+    return (*row, VALUE_SEPARATOR.join(work.identifiers)) if has_identifiers else row
 
 
 def layout_exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[FlowBlock | PageBreak]:
@@ -220,22 +233,22 @@ def layout_exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[
 
 
 def build_exhibit_image(
-    letter: LayoutContext, exhibit: Mapping[str, Any], box: tuple[float, float] = _IMAGE
+    letter: LayoutContext, exhibit: Mapping[str, Any], box: tuple[float, float] = _MAX_IMAGE_SIZE
 ) -> DrawingBlock:
     """Build the exhibit's image with a thin border."""
-    wide, high = fit_image_size(exhibit["picture"], *box)
-    alternative = str(letter.get_localized(exhibit["title"], letter.main_language) or "")
-    alternative = f"{label('exhibit_picture', letter.main_language, n=exhibit['number'])}: {alternative}"
+    width, height = fit_image_size(exhibit["picture"], *box)
+    alt_text = str(letter.get_localized(exhibit["title"], letter.main_language) or "")
+    alt_text = f"{label('exhibit_picture', letter.main_language, n=exhibit['number'])}: {alt_text}"
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        sheet.draw_figure(
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        canvas.draw_figure(
             letter.get_image(exhibit["picture"]),
-            (x, top - high, wide, high),
+            (x, top - height, width, height),
             language=letter.main_language,
-            alternative=alternative,
+            alternative=alt_text,
         )
-        with sheet.artifact():
+        with canvas.artifact():
             colour = format_rgb(HAIRLINE_GREY)
-            sheet.put(f"{colour} RG 0.5 w {x:.2f} {top - high:.2f} {wide:.2f} {high:.2f} re S")
+            canvas.put(f"{colour} RG 0.5 w {x:.2f} {top - height:.2f} {width:.2f} {height:.2f} re S")
 
-    return DrawingBlock(high, paint, before=3, after=5, keep=True)
+    return DrawingBlock(height, paint, before=3, after=5, keep=True)
