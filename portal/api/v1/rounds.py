@@ -45,7 +45,12 @@ class Opening(RequestModel):
         str,
         Field(
             max_length=20_000,
-            description="The quorum: a share, a number of approvals, or a rule as JSON text.",
+            description="The quorum: a share of the roll (`2/3`, `75%`), a number of approvals, a preset "
+            "(`simple majority`, `two thirds`, `unanimity`, `no minimum`), or JSON text in the format that "
+            "a round's `rule` returns. In JSON, each condition has a `kind`: `count` or `works_at_least` "
+            "(with `at_least`), `share` (with `at_least` or `more_than`), `category_at_least` "
+            "(with `category` and `at_least`), `must_include` (with `members`), `declines_at_most` (with "
+            "`at_most`), or `all` or `any` (with a list of conditions in `of`).",
             examples=["2/3", "24"],
         ),
     ]

@@ -54,7 +54,7 @@ class SignerEntry(RequestModel):
         )
 
 
-class _ListedSigner(SignerEntry):
+class ListedSigner(SignerEntry):
     """A signer of a letter that is being sent."""
 
     joint_issuer: Annotated[
@@ -83,7 +83,7 @@ class Sending(Opening):
     collects_works: Annotated[
         bool, Field(description="Whether members submit works lists. For a new letter only.")
     ] = False
-    signers: Annotated[list[_ListedSigner], Field(min_length=1, max_length=MAX_SIGNERS)]
+    signers: Annotated[list[ListedSigner], Field(min_length=1, max_length=MAX_SIGNERS)]
     message: Annotated[str, Field(max_length=2_000, description="A personal message to the signers.")] = ""
     note: Annotated[str, Field(max_length=2_000, description="What changed since the last revision.")] = ""
 

@@ -134,6 +134,7 @@ def issue_with_authorities(scenario, tmp_path):
         issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)
         with db.get_database().readers() as session:
             rows = session.scalars(sa.select(Edition)).all()
+        assert rows
         return [
             (row.projection["seal"]["timestamped"], installation.files.get(row.file_digest)) for row in rows
         ]
