@@ -28,7 +28,7 @@ from tests.identity.accounts import (
     update_row,
 )
 from tests.identity.pages import PageValidator
-from tests.support.sessions import ensure_authenticator, next_code, restore_step_up
+from tests.support.sessions import next_code, restore_step_up
 
 EMAIL = "aya@alliance.example"
 
@@ -443,9 +443,9 @@ def test_user_page_offers_factor_reset_only_if_the_user_has_a_second_factor(scen
     admin = Browser(scenario.app)
     admin.sign_in("boss@alliance.example", PASSWORD)
     path = f"/people/{scenario.user.id}"
-    assert "Reset two-step verification" not in admin.get(path)
-    ensure_authenticator(scenario.user.id)
     assert "Reset two-step verification" in admin.get(path)
+    scenario.run_as_admin(members.reset_person_factors, person_id=scenario.user.id)
+    assert "Reset two-step verification" not in admin.get(path)
 
 
 def test_only_administrators_manage_accounts_and_cannot_disable_their_own(scenario):
