@@ -23,7 +23,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import get_assurance
 from portal.works import service as works
 from tests.conftest import make_actor
-from tests.rehearsal.test_demo_sign_in import OWN_PASSWORD, create_account, now
+from tests.rehearsal.test_demo_sign_in import NON_DEMO_PASSWORD, create_account, now
 
 EXAMPLE_MEMBERS = tomllib.loads((EXAMPLE / "association.toml").read_text(encoding="utf-8"))["member"]
 
@@ -161,15 +161,17 @@ def add_invitation() -> None:
 
 
 def add_user() -> None:
-    create_account("real@association.example", password=OWN_PASSWORD, demo_authenticator=False)
+    create_account("real@association.example", password=NON_DEMO_PASSWORD, demo_authenticator=False)
 
 
 def add_user_with_a_demo_address() -> None:
-    create_account(demo.STAFF_EMAIL, password=OWN_PASSWORD, demo_authenticator=False)
+    create_account(demo.STAFF_EMAIL, password=NON_DEMO_PASSWORD, demo_authenticator=False)
 
 
 def add_disabled_user() -> None:
-    person_id = create_account("real@association.example", password=OWN_PASSWORD, demo_authenticator=False)
+    person_id = create_account(
+        "real@association.example", password=NON_DEMO_PASSWORD, demo_authenticator=False
+    )
     db.run(identity.disable_account, now(), person_id=person_id)
 
 
@@ -205,7 +207,9 @@ def test_demo_is_rejected_on_a_real_installation_and_changes_nothing(
 
 
 @pytest.mark.parametrize(
-    "change", [{"password": OWN_PASSWORD}, {"demo_authenticator": False}], ids=["password", "authenticator"]
+    "change",
+    [{"password": NON_DEMO_PASSWORD}, {"demo_authenticator": False}],
+    ids=["password", "authenticator"],
 )
 def test_a_demo_is_still_recognised_after_a_visitor_changed_it(installation: Installation, database, change):
     create_account(demo.STAFF_EMAIL, **change)
@@ -219,7 +223,7 @@ def test_demo_account_warning_names_enabled_accounts_with_the_published_password
     add_user_with_a_demo_address()
     assert demo.check_demo_accounts(now()) is None
 
-    create_account(demo.FEATURED_EMAILS[0], password=OWN_PASSWORD)
+    create_account(demo.FEATURED_EMAILS[0], password=NON_DEMO_PASSWORD)
     exposed = {
         demo.OFFICER_EMAIL: create_account(demo.OFFICER_EMAIL, demo_authenticator=False),
         "renamed@alliance.example": create_account("renamed@alliance.example"),
