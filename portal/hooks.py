@@ -173,22 +173,22 @@ def save_language(act: Actor, language: str) -> None:
 def verify_step_up(
     token: str, permission: Permission, about: str, given: Mapping[str, str], act: Actor
 ) -> tuple[StepUpProof, str]:
-    """Verify step-up credentials for one action. Return the proof and the session's new token."""
+    """Verify the step-up credentials *given* for one action. Return the proof and the session's new token."""
     if request_id := get_code_request_id(act.factors):
         if not given["code"]:
             db.run(codes.send_request_code, act, request_id=request_id)
             raise ValidationError(
                 [FieldError("code", msg("We have emailed you a code. Enter it to continue."))]
             )
-        factor, entered = codes.renew_code_session(
+        factor, renewed = codes.renew_code_session(
             act, request_id=request_id, session_token=token, code=given["code"]
         )
-        code_sessions.replace_token(token, entered.token)
-        return StepUpProof(permission, about, factor.at, (factor,)), entered.token
-    proof, entered = identity.perform_step_up(
+        code_sessions.replace_token(token, renewed.token)
+        return StepUpProof(permission, about, factor.at, (factor,)), renewed.token
+    proof, renewed = identity.perform_step_up(
         token, permission, about, identity.SubmittedCredentials(**given), act
     )
-    return proof, entered.token
+    return proof, renewed.token
 
 
 def find_recent_step_up(token: str, permission: Permission, about: str, act: Actor) -> StepUpProof | None:
@@ -297,14 +297,14 @@ def install_link_holders() -> None:
 
 def create_mailer(house: Installation) -> mailer.Mailer:
     configured = delivery.create_mailer(house.settings, partial(_get_recipient_preferences, house.settings))
-    later: dict[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = {
+    deferred_contexts: dict[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = {
         "signoffs/receipt": partial(build_checkpoint_context, house.log_key),
         "letters/issued": partial(build_download_context, house),
         outbox.COVER_NOTE: letter_email.check_before_sending,
     }
     return replace(
         configured,
-        later=later,
+        later=deferred_contexts,
         has_expired=_has_email_expired,
         branding=load_branding,
         files=house.files,

@@ -1,6 +1,6 @@
 """Visibility rules for comments and proposals. No I/O.
 
-Participants are competitors, so by default only the secretariat reads what a member writes. Other members see
+Participants are competitors, so by default only staff read what a member writes. Other members see
 it only if it is addressed to them, the campaign allows that, it passes moderation, and counsel does not
 object.
 """
@@ -46,7 +46,7 @@ SHARING_TRANSITIONS: Final = {
     SharingState.shared: frozenset({SharingState.kept}),
     SharingState.kept: frozenset({SharingState.shared}),
 }
-"""Allowed transitions. A contribution addressed to the secretariat can never be shared, even by staff."""
+"""Allowed transitions. A contribution addressed to staff can never be shared, even by staff."""
 
 
 @dataclass(frozen=True)

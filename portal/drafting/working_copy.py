@@ -223,8 +223,8 @@ def set_languages(
     if not all(LANGUAGE.fullmatch(code) and source in copy for code, source in sources.items()):
         raise ValidationError([FieldError("languages", msg("Use a language code such as en or ja."))])
     if len(sources) > MAX_LANGUAGES:
-        sentence = msg("A letter can have up to %(most)s languages.", most=MAX_LANGUAGES)
-        raise ValidationError([FieldError("languages", sentence)])
+        message = msg("A letter can have up to %(most)s languages.", most=MAX_LANGUAGES)
+        raise ValidationError([FieldError("languages", message)])
     if prevails not in sources:
         raise ValidationError(
             [FieldError("prevails", msg("The prevailing language must be one of the letter’s languages."))]

@@ -32,7 +32,10 @@ MAX_PRINT_SIZE = (900, 600)
 
 @dataclass(frozen=True)
 class ExhibitView:
-    """An exhibit. Texts are keyed by language, times are UTC and ``size`` is in bytes."""
+    """An exhibit. Texts are keyed by language, times are UTC and ``size`` is in bytes.
+
+    ``picture`` is the metadata of the image that the letter prints, if any.
+    """
 
     id: str
     campaign_id: str
@@ -92,8 +95,8 @@ def add_exhibit(
 
     The exhibit gets the next free number, or the *number* by which a letter cites it. The call is idempotent
     for the same file, capture time and title, so a form submitted twice adds nothing. If *pictured*, the
-    letter shows *still*, or else the file itself if it is an image. *work* is the copied work's title.
-    If *addressee_only*, the public edition shows nothing but the exhibit's number.
+    letter shows the image *still*, or else the file itself if it is an image. *work* is the copied work's
+    title. If *addressee_only*, the public edition shows nothing but the exhibit's number.
 
     Raise `ValidationError` for invalid input, including a file that does not match *sha256*.
     """
@@ -106,15 +109,15 @@ def add_exhibit(
     campaigns.lock_campaign(session, campaign_id)
     existing = session.scalars(sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id)).all()
     identity = (digest_bytes(data), captured_at, texts["title"])
-    for other in existing:
-        if (other.sha256, other.captured_at, other.title) == identity and other.removed_at is None:
+    for exhibit in existing:
+        if (exhibit.sha256, exhibit.captured_at, exhibit.title) == identity and exhibit.removed_at is None:
             if addressee_only:
-                return edit_exhibit(session, act, exhibit_id=other.id, addressee_only=True)
-            return _to_view(other)
+                return edit_exhibit(session, act, exhibit_id=exhibit.id, addressee_only=True)
+            return _to_view(exhibit)
     row = Exhibit(
         id=new_id(),
         campaign_id=campaign_id,
-        number=_choose_number({other.number for other in existing}, number),
+        number=_choose_number({exhibit.number for exhibit in existing}, number),
         **texts,
         addressee_only=addressee_only,
         captured_at=captured_at,
@@ -131,13 +134,13 @@ def add_exhibit(
     return _to_view(row)
 
 
-def _choose_number(used: set[int], wanted: int | None) -> int:
-    """Return the *wanted* number, or the next one. Raise `ValidationError` if it is taken."""
-    if wanted in used:
+def _choose_number(used: set[int], requested: int | None) -> int:
+    """Return the *requested* number, or the next one. Raise `ValidationError` if it is taken."""
+    if requested in used:
         raise ValidationError(
-            [FieldError("file", msg("Another user has already added exhibit %(n)s.", n=wanted))]
+            [FieldError("file", msg("Another user has already added exhibit %(n)s.", n=requested))]
         )
-    return max(used, default=0) + 1 if wanted is None else wanted
+    return max(used, default=0) + 1 if requested is None else requested
 
 
 def edit_exhibit(

@@ -52,8 +52,8 @@ def write_takedown_notice(
 ) -> TakedownNotice:
     """Write a notice in Google's format if *form* is ``google``, otherwise in Lumen's.
 
-    A Google notice that needs several files is zipped. *holder* is the owner of the works and *country* is
-    its ISO 3166-1 code.
+    A Google notice that needs several files is zipped. *shown* lists the infringed works, *holder* is their
+    owner and *country* is its ISO 3166-1 code.
     """
     if form != "google":
         return TakedownNotice(
@@ -68,12 +68,12 @@ def write_takedown_notice(
 
 def describe_work(work: WorkRow) -> str:
     """Describe a work in one line: its titles, kind and year."""
-    others = dict.fromkeys(
+    other_titles = dict.fromkeys(
         title for title in (work.title_ja, work.title_en, work.romanised) if title != work.title
     )
-    named = [f"{work.title} ({' / '.join(filter(None, others))})" if any(others) else work.title]
+    titles = [f"{work.title} ({' / '.join(filter(None, other_titles))})" if any(other_titles) else work.title]
     year = [str(work.year)] if work.year else []
-    return " ".join(", ".join([*named, KIND_LABELS[work.kind].render("en"), *year]).split())
+    return " ".join(", ".join([*titles, KIND_LABELS[work.kind].render("en"), *year]).split())
 
 
 def write_lumen_notice(shown: Sequence[InfringedWork], holder: str, country: str) -> bytes:
@@ -81,7 +81,7 @@ def write_lumen_notice(shown: Sequence[InfringedWork], holder: str, country: str
 
     The fields follow ``notices_controller.rb`` in github.com/berkmancenter/lumendatabase.
     """
-    unknown = {"name": ""}
+    blank_entity = {"name": ""}
     notice: dict[str, Any] = {
         "title": "",
         "type": "",
@@ -92,7 +92,7 @@ def write_lumen_notice(shown: Sequence[InfringedWork], holder: str, country: str
                 "kind": KIND_LABELS[infringed.work.kind].render("en"),
                 "description": describe_work(infringed.work),
                 "copyrighted_urls_attributes": [{"url": infringed.work.url}] if infringed.work.url else [],
-                "infringing_urls_attributes": [{"url": address} for address in infringed.addresses],
+                "infringing_urls_attributes": [{"url": url} for url in infringed.addresses],
             }
             for infringed in shown
         ],
@@ -101,8 +101,8 @@ def write_lumen_notice(shown: Sequence[InfringedWork], holder: str, country: str
                 "name": "principal",
                 "entity_attributes": {"name": holder, "kind": "organization", "country_code": country},
             },
-            {"name": "sender", "entity_attributes": unknown},
-            {"name": "recipient", "entity_attributes": unknown},
+            {"name": "sender", "entity_attributes": blank_entity},
+            {"name": "recipient", "entity_attributes": blank_entity},
         ],
     }
     return (json.dumps({"notice": notice}, ensure_ascii=False, indent=2) + "\n").encode()
@@ -125,8 +125,8 @@ def write_google_notices(shown: Sequence[InfringedWork], most: int = GOOGLE_MAX_
         ]
         header = "".join(f"# {line}\n" for line in description).encode()
         header_written = False
-        for address in infringed.addresses:
-            line = f"{address}\n".encode()
+        for url in infringed.addresses:
+            line = f"{url}\n".encode()
             if files[-1] and len(files[-1]) + len(line) + (0 if header_written else len(header)) > most:
                 files.append(b"")
                 header_written = False

@@ -98,7 +98,9 @@ def build_takedown_notice(
     rejections = [
         (exhibit.id, _get_rejection_reason(act, line, matches[line], not_owned)) for exhibit, line in lines
     ]
-    if problems := [FieldError(where, why) for where, why in rejections if why is not None]:
+    if problems := [
+        FieldError(exhibit_id, reason) for exhibit_id, reason in rejections if reason is not None
+    ]:
         raise ValidationError(problems)
     member = members.load_members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]
@@ -110,11 +112,11 @@ def build_takedown_notice(
 def _group_by_work(pairs: Iterable[tuple[NumberedRow, ExhibitView]]) -> tuple[InfringedWork, ...]:
     """Return each work once, in list order, with the URLs of all exhibits that show it."""
     rows: dict[int, WorkRow] = {}
-    addresses: dict[int, dict[str, None]] = {}
+    urls: dict[int, dict[str, None]] = {}
     for work, exhibit in pairs:
         rows[work.number] = work.row
-        addresses.setdefault(work.number, {})[exhibit.url or ""] = None
-    return tuple(InfringedWork(rows[number], tuple(addresses[number])) for number in sorted(rows))
+        urls.setdefault(work.number, {})[exhibit.url or ""] = None
+    return tuple(InfringedWork(rows[number], tuple(urls[number])) for number in sorted(rows))
 
 
 def _get_rejection_reason(
@@ -132,13 +134,13 @@ def _get_rejection_reason(
             title=line,
             numbers=numbers,
         )
-    unsettled = not_owned.get(matches[0].number)
-    if unsettled:
+    is_disputed = not_owned.get(matches[0].number)
+    if is_disputed:
         return msg(
             "Another member has also listed “%(title)s”. Resolve the ownership of this work first.",
             title=line,
         )
-    if unsettled is not None:
+    if is_disputed is not None:
         return msg(
             "“%(title)s” is not listed as this company’s work, so it cannot be included in the notice.",
             title=line,

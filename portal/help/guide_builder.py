@@ -76,14 +76,14 @@ def load_screenshot(reference: str, language: str, folder: Path = SCREENSHOTS_DI
         raise ScreenshotError(f"{path.name} cannot be printed: {error}. Run: make pictures") from error
     top, bottom = (int(match["top"]), int(match["bottom"])) if match["top"] else (0, image.height)
     # The page may have grown or shrunk by a line since the guide was written.
-    near = (
+    nearby_blanks = (
         [line for line in image.blank_lines() if abs(line - bottom) <= _CROP_TOLERANCE]
         if match["top"]
         else []
     )
-    bottom = min(near, key=lambda line: abs(line - bottom), default=bottom)
-    part = (min(top / image.height, 0.9), min(bottom / image.height, 1.0))
-    return GuideImage(image, part, _PHONE_WIDTH if match["phone"] else WIDTH)
+    bottom = min(nearby_blanks, key=lambda line: abs(line - bottom), default=bottom)
+    crop = (min(top / image.height, 0.9), min(bottom / image.height, 1.0))
+    return GuideImage(image, crop, _PHONE_WIDTH if match["phone"] else WIDTH)
 
 
 def build_guide(guide: str, language: str, pictures: Callable[[str], GuideImage] | None = None) -> bytes:

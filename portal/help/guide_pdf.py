@@ -84,20 +84,20 @@ def render_guide_pdf(
         made_at=datetime.combine(day, time(), UTC),
         subject=" ".join(block.text for block in text.lead if block.kind == "paragraph"),
     )
-    sheet = PdfCanvas(metadata, A4)
+    canvas = PdfCanvas(metadata, A4)
     state = _LayoutState(language, picture)
     pages = paginate_guide(list(_lay_out_guide(text, state, day)))
     for number, placed in enumerate(pages, 1):
         for placement in placed:
             if placement.start == 0 and id(placement.block) in state.section_ids:
                 state.first_pages[state.section_ids[id(placement.block)]] = number
-    draw_pages(sheet, pages, FRAME, partial(_draw_header_and_footer, text.title, language))
-    return sheet.finish()
+    draw_pages(canvas, pages, FRAME, partial(_draw_header_and_footer, text.title, language))
+    return canvas.finish()
 
 
 @dataclass(frozen=True)
 class GuideBlockGroup:
-    """The layout blocks of one block of the text. No figure is moved past a group with ``heads`` set."""
+    """The layout blocks of one block of the text. ``heads`` marks a heading; no figure is moved past one."""
 
     blocks: tuple[FlowBlock, ...]
     figure: bool = False
@@ -111,10 +111,10 @@ def paginate_guide(groups: list[GuideBlockGroup]) -> list[list[PlacedBlock]]:
     """
     best = groups
     pages = paginate_blocks((block for group in best for block in group.blocks), FRAME)
-    at = 0
-    while at < len(best):
-        if best[at].figure and is_first_on_page(pages, best[at].blocks[0]):
-            candidates = [_move_figure(best, at, past) for past in (1, 2, 3)]
+    index = 0
+    while index < len(best):
+        if best[index].figure and is_first_on_page(pages, best[index].blocks[0]):
+            candidates = [_move_figure(best, index, distance) for distance in (1, 2, 3)]
             layouts = [
                 (order, paginate_blocks((block for group in order for block in group.blocks), FRAME))
                 for order in candidates
@@ -123,7 +123,7 @@ def paginate_guide(groups: list[GuideBlockGroup]) -> list[list[PlacedBlock]]:
             better = min(layouts, key=lambda layout: _score_empty_space(layout[1]), default=None)
             if better and _score_empty_space(better[1]) < _score_empty_space(pages) - 1:
                 best, pages = better
-        at += 1
+        index += 1
     return pages
 
 
@@ -132,12 +132,12 @@ def is_first_on_page(pages: Sequence[Sequence[PlacedBlock]], block: FlowBlock) -
     return any(page[0].block is block for page in pages[1:])
 
 
-def _move_figure(groups: list[GuideBlockGroup], at: int, past: int) -> list[GuideBlockGroup] | None:
-    """Move the figure at index *at* down by *past* groups. Return None if that is not allowed."""
-    passed = groups[at + 1 : at + 1 + past]
-    if len(passed) < past or any(group.heads or group.figure for group in passed):
+def _move_figure(groups: list[GuideBlockGroup], index: int, distance: int) -> list[GuideBlockGroup] | None:
+    """Move the figure at index *index* down by *distance* groups. Return None if that is not allowed."""
+    skipped = groups[index + 1 : index + 1 + distance]
+    if len(skipped) < distance or any(group.heads or group.figure for group in skipped):
         return None
-    return [*groups[:at], *passed, groups[at], *groups[at + 1 + past :]]
+    return [*groups[:index], *skipped, groups[index], *groups[index + 1 + distance :]]
 
 
 def _score_empty_space(pages: Sequence[Sequence[PlacedBlock]]) -> float:
@@ -170,12 +170,12 @@ def _lay_out_guide(text: HelpDocument, state: _LayoutState, day: date) -> Iterat
     for block in text.lead:
         yield GuideBlockGroup(tuple(_lay_out_block(block, state, None)))
     yield GuideBlockGroup((_draw_contents(text.sections, language, state.first_pages),))
-    stop = "\u3002" if language == "ja" else "."
+    full_stop = "\u3002" if language == "ja" else "."
     as_of = get_guide_label("as_of", language, day=format_western_date(day, language))
-    note = f"{as_of}{stop} {get_guide_label('pictures', language)}"
+    note = f"{as_of}{full_stop} {get_guide_label('pictures', language)}"
     yield GuideBlockGroup((build_small_text(note, language, colour=GREY, before=4, after=10),))
     for number, section in enumerate(text.sections, 1):
-        start = build_heading(
+        heading = build_heading(
             section.title,
             language,
             level=2,
@@ -188,27 +188,27 @@ def _lay_out_guide(text: HelpDocument, state: _LayoutState, day: date) -> Iterat
             after=6.0,
             bookmark=f"{number}  {section.title}",
         )
-        state.section_ids[id(start)] = section.id
-        yield GuideBlockGroup((start,), heads=True)
+        state.section_ids[id(heading)] = section.id
+        yield GuideBlockGroup((heading,), heads=True)
         for block, following in zip_longest(section.blocks, section.blocks[1:]):
-            placed = tuple(_lay_out_block(block, state, following))
-            yield GuideBlockGroup(placed, figure=block.kind == "picture", heads=block.kind == "heading")
+            blocks = tuple(_lay_out_block(block, state, following))
+            yield GuideBlockGroup(blocks, figure=block.kind == "picture", heads=block.kind == "heading")
 
 
 def _draw_title(title: str, language: str) -> DrawingBlock:
     """Draw the title block: the product name, the title and a rule."""
-    bold, note = get_serif_family(language, bold=True), get_sans_family(language)
+    bold, sans = get_serif_family(language, bold=True), get_sans_family(language)
     size = 25.0
     wrapped = break_lines(title, bold.width, WIDTH * 1000 / size)
     height = 34 + len(wrapped) * 33 + 8
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        with sheet.marked(sheet.tags.root.add("P")):
-            sheet.draw_text(x, top - 12, PRODUCT, 10, style=note, colour=GREY)
-        with sheet.marked(sheet.tags.root.add("H1", language=language)):
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        with canvas.marked(canvas.tags.root.add("P")):
+            canvas.draw_text(x, top - 12, PRODUCT, 10, style=sans, colour=GREY)
+        with canvas.marked(canvas.tags.root.add("H1", language=language)):
             for number, line in enumerate(wrapped):
-                sheet.draw_text(x, top - 44 - number * 33, line.rstrip(), size, style=bold, colour=INK)
-        sheet.rule(x, top - height, x + WIDTH, weight=1.2, colour=INK)
+                canvas.draw_text(x, top - 44 - number * 33, line.rstrip(), size, style=bold, colour=INK)
+        canvas.rule(x, top - height, x + WIDTH, weight=1.2, colour=INK)
 
     return DrawingBlock(height, paint, after=16)
 
@@ -217,31 +217,31 @@ def _draw_contents(
     sections: Sequence[HelpSection], language: str, first_pages: Mapping[str, int]
 ) -> DrawingBlock:
     """Draw the table of contents. *first_pages* is read when painting, because pagination fills it."""
-    bold, body, step = get_serif_family(language, bold=True), get_serif_family(language), 18.0
-    height = 24 + len(sections) * step
+    bold, body, leading = get_serif_family(language, bold=True), get_serif_family(language), 18.0
+    height = 24 + len(sections) * leading
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        with sheet.marked(sheet.tags.root.add("H2", language=language)):
-            sheet.draw_text(x, top - 13, get_guide_label("contents", language), 11, style=bold, colour=INK)
-        toc = sheet.tags.root.add("TOC")
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        with canvas.marked(canvas.tags.root.add("H2", language=language)):
+            canvas.draw_text(x, top - 13, get_guide_label("contents", language), 11, style=bold, colour=INK)
+        toc = canvas.tags.root.add("TOC")
         for number, section in enumerate(sections, 1):
-            y = top - 24 - (number - 1) * step - 12
-            with sheet.marked(toc.add("TOCI")):
-                sheet.draw_text(x, y, str(number), SIZE, style=body, colour=GREY)
-                title_width = sheet.draw_text(x + 20, y, section.title, SIZE, style=body)
+            y = top - 24 - (number - 1) * leading - 12
+            with canvas.marked(toc.add("TOCI")):
+                canvas.draw_text(x, y, str(number), SIZE, style=body, colour=GREY)
+                title_width = canvas.draw_text(x + 20, y, section.title, SIZE, style=body)
                 page = str(first_pages[section.id])
-                end = sheet.draw_text(x + WIDTH, y, page, SIZE, style=body, align="right")
-            _draw_leader(sheet, x + 20 + title_width + 6, x + WIDTH - end - 6, y)
+                number_width = canvas.draw_text(x + WIDTH, y, page, SIZE, style=body, align="right")
+            _draw_leader(canvas, x + 20 + title_width + 6, x + WIDTH - number_width - 6, y)
 
     return DrawingBlock(height, paint, before=10, after=8)
 
 
-def _draw_leader(sheet: PdfCanvas, left: float, right: float, y: float) -> None:
+def _draw_leader(canvas: PdfCanvas, left: float, right: float, y: float) -> None:
     """Draw the dot leader between a title and its page number, marked as an artifact."""
     if right > left:
         rgb = _format_rgb(HAIRLINE_GREY)
-        with sheet.artifact():
-            sheet.put(
+        with canvas.artifact():
+            canvas.put(
                 f"q {rgb} RG 1 J 1.1 w [0 4] 0 d {left:.2f} {y + 1.2:.2f} m {right:.2f} {y + 1.2:.2f} l S Q"
             )
 
@@ -252,7 +252,7 @@ def _draw_leader(sheet: PdfCanvas, left: float, right: float, y: float) -> None:
 def _lay_out_block(block: HelpBlock, state: _LayoutState, following: HelpBlock | None) -> Iterator[FlowBlock]:
     language = state.language
     # Keep a lead-in such as "There are four answers:" on the same page as what follows.
-    leads = (
+    is_lead_in = (
         following is not None
         and following.kind in {"list", "table"}
         and len(block.text) < _MAX_LEAD_IN_LENGTH
@@ -261,7 +261,7 @@ def _lay_out_block(block: HelpBlock, state: _LayoutState, following: HelpBlock |
         case "heading":
             yield build_heading(block.text, language, level=3, size=11.5, leading=17, before=11, after=3)
         case "paragraph":
-            yield build_paragraph(block.text, language, keep=leads)
+            yield build_paragraph(block.text, language, keep=is_lead_in)
         case "list":
             yield from _lay_out_list(block, language)
         case "table":
@@ -275,14 +275,14 @@ def _lay_out_block(block: HelpBlock, state: _LayoutState, following: HelpBlock |
 def _lay_out_list(block: HelpBlock, language: str) -> Iterator[FlowBlock]:
     list_nodes: list[StructureNode] = []
 
-    def item(sheet: PdfCanvas) -> StructureNode:
+    def item(canvas: PdfCanvas) -> StructureNode:
         if not list_nodes:
-            list_nodes.append(sheet.tags.root.add("L"))
+            list_nodes.append(canvas.tags.root.add("L"))
         return list_nodes[0].add("LI")
 
-    for number, words in enumerate(block.items, 1):
+    for number, spans in enumerate(block.items, 1):
         yield build_paragraph(
-            join_span_text(words),
+            join_span_text(spans),
             language,
             label=f"{number}." if block.ordered else "•",
             label_style=get_serif_family(language, bold=block.ordered),
@@ -306,10 +306,10 @@ def _lay_out_table(block: HelpBlock, language: str) -> TableBlock:
     size, gutter = 8.6, 9.0
     cells = [[join_span_text(cell) for cell in row] for row in (block.head, *block.rows)]
     natural = [
-        max(style.width(row[at]) for row in cells) * size / 1000 + gutter + 2 for at in range(len(block.head))
+        max(style.width(row[i]) for row in cells) * size / 1000 + gutter + 2 for i in range(len(block.head))
     ]
     widths = _fit_columns(natural, WIDTH)
-    columns = [PdfColumn(head, width) for head, width in zip(cells[0], widths, strict=True)]
+    columns = [PdfColumn(header, width) for header, width in zip(cells[0], widths, strict=True)]
     table_style = PdfTableStyle(
         style, get_serif_family(language, bold=True), size=size, leading=size * 1.5, pad=3.2, gutter=gutter
     )
@@ -320,36 +320,36 @@ def _fit_columns(natural: Sequence[float], available: float) -> list[float]:
     """Fit columns to the available width. Narrow ones keep their width; the others scale in proportion."""
     fixed: set[int] = set()
     while True:
-        free = [at for at in range(len(natural)) if at not in fixed]
-        left = available - sum(natural[at] for at in fixed)
-        total = sum(natural[at] for at in free)
-        narrow = [at for at in free if total > left and natural[at] <= left / max(len(free), 1)]
+        flexible = [i for i in range(len(natural)) if i not in fixed]
+        spare = available - sum(natural[i] for i in fixed)
+        total = sum(natural[i] for i in flexible)
+        narrow = [i for i in flexible if total > spare and natural[i] <= spare / max(len(flexible), 1)]
         if not narrow:
-            return [left * natural[at] / total if at in free else natural[at] for at in range(len(natural))]
+            return [spare * natural[i] / total if i in flexible else natural[i] for i in range(len(natural))]
         fixed.update(narrow)
 
 
 def _draw_note(texts: Sequence[str], language: str) -> DrawingBlock:
     """Draw a callout, with a tinted background and a bar on the left."""
     style, size = get_sans_family(language), 9.6
-    step = size * (1.62 if language == "ja" else 1.48)
-    pad, inner = 9.0, WIDTH - 28
-    wrapped = [break_lines(text, style.width, inner * 1000 / size) for text in texts]
-    height = sum(len(text_lines) for text_lines in wrapped) * step + (len(wrapped) - 1) * 4 + pad * 2
+    leading = size * (1.62 if language == "ja" else 1.48)
+    pad, text_width = 9.0, WIDTH - 28
+    wrapped = [break_lines(text, style.width, text_width * 1000 / size) for text in texts]
+    height = sum(len(text_lines) for text_lines in wrapped) * leading + (len(wrapped) - 1) * 4 + pad * 2
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        with sheet.artifact():
-            sheet.put(
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        with canvas.artifact():
+            canvas.put(
                 f"{_format_rgb(NOTE_BACKGROUND)} rg {x:.2f} {top - height:.2f} {WIDTH:.2f} {height:.2f} re f"
             )
-            sheet.put(f"{_format_rgb(INK)} rg {x:.2f} {top - height:.2f} 2.4 {height:.2f} re f")
+            canvas.put(f"{_format_rgb(INK)} rg {x:.2f} {top - height:.2f} 2.4 {height:.2f} re f")
         y = top - pad
         for text_lines in wrapped:
-            with sheet.marked(sheet.tags.root.add("P", language=language)):
+            with canvas.marked(canvas.tags.root.add("P", language=language)):
                 for line in text_lines:
-                    y -= step
-                    at = y + (step - size * 0.68) / 2
-                    sheet.draw_text(x + 16, at, line.rstrip(" \u3000\n"), size, style=style)
+                    y -= leading
+                    baseline = y + (leading - size * 0.68) / 2
+                    canvas.draw_text(x + 16, baseline, line.rstrip(" \u3000\n"), size, style=style)
             y -= 4
 
     return DrawingBlock(height, paint, before=6, after=12)
@@ -359,20 +359,20 @@ def _lay_out_figure(block: HelpBlock, state: _LayoutState) -> Iterator[FlowBlock
     """Lay out an image with a thin border and a caption."""
     language, image = state.language, state.load_image(block.name)
     state.figures += 1
-    top_part, bottom_part = image.part
-    ratio = image.picture.height * (bottom_part - top_part) / image.picture.width
+    crop_top, crop_bottom = image.part
+    ratio = image.picture.height * (crop_bottom - crop_top) / image.picture.width
     width = min(image.width, WIDTH)
     height = width * ratio
     if height > _MAX_IMAGE_HEIGHT:
         width, height = width * _MAX_IMAGE_HEIGHT / height, _MAX_IMAGE_HEIGHT
     left = (WIDTH - width) / 2
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        node = sheet.tags.root.add("Figure", language=language, alternative=block.alternative)
-        with sheet.marked(node):
-            sheet.draw_image(x + left, top - height, width, height, image.picture, part=image.part)
-        with sheet.artifact():
-            sheet.put(
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        node = canvas.tags.root.add("Figure", language=language, alternative=block.alternative)
+        with canvas.marked(node):
+            canvas.draw_image(x + left, top - height, width, height, image.picture, part=image.part)
+        with canvas.artifact():
+            canvas.put(
                 f"{_format_rgb(HAIRLINE_GREY)} RG 0.6 w "
                 f"{x + left:.2f} {top - height:.2f} {width:.2f} {height:.2f} re S"
             )
@@ -386,14 +386,14 @@ def _format_rgb(colour: Colour) -> str:
     return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"
 
 
-def _draw_header_and_footer(title: str, language: str, sheet: PdfCanvas, page: int, pages: int) -> None:
+def _draw_header_and_footer(title: str, language: str, canvas: PdfCanvas, page: int, pages: int) -> None:
     """Draw the running header from page 2 on, and the page number on every page."""
     style = get_sans_family(language)
-    with sheet.artifact("Pagination"):
+    with canvas.artifact("Pagination"):
         if page > 1:
-            sheet.draw_text(FRAME.left, A4[1] - 52, PRODUCT, 8.5, style=style, colour=GREY)
-            sheet.draw_text(FRAME.right, A4[1] - 52, title, 8.5, style=style, align="right", colour=GREY)
+            canvas.draw_text(FRAME.left, A4[1] - 52, PRODUCT, 8.5, style=style, colour=GREY)
+            canvas.draw_text(FRAME.right, A4[1] - 52, title, 8.5, style=style, align="right", colour=GREY)
         footer = get_guide_label("page", language, page=page, pages=pages)
-        sheet.draw_text(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
+        canvas.draw_text(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
     if page > 1:
-        sheet.rule(FRAME.left, A4[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)
+        canvas.rule(FRAME.left, A4[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)

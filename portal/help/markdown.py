@@ -124,8 +124,8 @@ def parse_help_text(source: str) -> HelpDocument:
 def _parse_block(node: SyntaxTreeNode) -> HelpBlock:
     match node.type:
         case "heading":
-            words, heading_id = _split_heading_id(_parse_inline(node[0]))
-            return HelpBlock("heading", words=words, level=int(node.tag[1]), id=heading_id)
+            spans, heading_id = _split_heading_id(_parse_inline(node[0]))
+            return HelpBlock("heading", words=spans, level=int(node.tag[1]), id=heading_id)
         case "paragraph":
             return _parse_paragraph(node[0])
         case "bullet_list" | "ordered_list":
@@ -193,9 +193,9 @@ def _is_wide(char: str) -> bool:
     return bool(char) and unicodedata.east_asian_width(char) in "WF"
 
 
-def _split_heading_id(words: HelpSpans) -> tuple[HelpSpans, str]:
+def _split_heading_id(spans: HelpSpans) -> tuple[HelpSpans, str]:
     """Split the trailing ``{#id}`` off a heading. Return the remaining spans and the id."""
-    match = _ID.search(words[-1].text) if words else None
+    match = _ID.search(spans[-1].text) if spans else None
     if not match:
-        return words, ""
-    return (*words[:-1], HelpSpan(match.string[: match.start()], words[-1].href)), match[1]
+        return spans, ""
+    return (*spans[:-1], HelpSpan(match.string[: match.start()], spans[-1].href)), match[1]

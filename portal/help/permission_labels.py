@@ -159,11 +159,11 @@ def list_role_permissions(of: Sequence[Role]) -> list[tuple[LazyMessage, list[Pe
     """Return the permissions that at least one of the roles *of* has, grouped by feature."""
     groups: list[tuple[LazyMessage, list[PermissionInfo]]] = []
     for feature, heading in FEATURE_LABELS.items():
-        lines = [
-            PermissionInfo(sentence, POLICY[permission].roles, POLICY[permission].proof is not None)
-            for permission, sentence in PERMISSION_LABELS.items()
+        entries = [
+            PermissionInfo(label, POLICY[permission].roles, POLICY[permission].proof is not None)
+            for permission, label in PERMISSION_LABELS.items()
             if permission.split(":")[0] == feature and POLICY[permission].roles & set(of)
         ]
-        if lines:
-            groups.append((heading, lines))
+        if entries:
+            groups.append((heading, entries))
     return groups

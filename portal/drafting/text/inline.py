@@ -78,17 +78,17 @@ def _scan(source: str, start: int, end: int) -> list[Run]:
             runs.append(run)
 
     for token in tokens:
-        first, last = token.span()
-        if token["stars"] and first not in toggles:
+        token_start, token_end = token.span()
+        if token["stars"] and token_start not in toggles:
             continue
-        add(Run(source[start:first], start=start, end=first))
-        start = last
+        add(Run(source[start:token_start], start=start, end=token_start))
+        start = token_end
         if token["stars"]:
-            styles ^= toggles[first]
+            styles ^= toggles[token_start]
         elif token["escape"]:
-            add(Run(token[0][1], start=first, end=last))
+            add(Run(token[0][1], start=token_start, end=token_end))
         elif token["note"]:
-            add(Run("", note=tuple(_scan(source, *token.span("note"))), start=first, end=last))
+            add(Run("", note=tuple(_scan(source, *token.span("note"))), start=token_start, end=token_end))
         else:
             for run in _scan(source, *token.span("label")):
                 add(replace(run, link=token["url"]))
@@ -103,13 +103,13 @@ def _pair_asterisks(
     toggles: dict[int, set[str]] = {}
     opened: dict[str, int] = {}
     for group in groups:
-        first, last = group.span()
-        for style in _TOGGLES.get(last - first, ()):
-            if style in opened and first > start and not source[first - 1].isspace():
+        group_start, group_end = group.span()
+        for style in _TOGGLES.get(group_end - group_start, ()):
+            if style in opened and group_start > start and not source[group_start - 1].isspace():
                 toggles.setdefault(opened.pop(style), set()).add(style)
-                toggles.setdefault(first, set()).add(style)
-            elif last < end and not source[last].isspace():
-                opened[style] = first
+                toggles.setdefault(group_start, set()).add(style)
+            elif group_end < end and not source[group_end].isspace():
+                opened[style] = group_start
     return toggles
 
 

@@ -92,9 +92,9 @@ def parse_marker(line: str, prefer: str = "") -> ListMarker | None:
         return ListMarker(BULLET, None, rest)
     numeral = match[match.lastgroup or 0]
     form = {"bracketed": "({})", "bare": "{}"}.get(match.lastgroup or "", "{}.")
-    readings = [
+    candidates = [
         ListMarker(form.format(first), numerals.index(numeral) + 1, rest)
         for first, numerals in _NUMERALS.items()
         if numeral in numerals
     ]
-    return min(readings, key=lambda marker: (marker.style != prefer, marker.number), default=None)
+    return min(candidates, key=lambda marker: (marker.style != prefer, marker.number), default=None)

@@ -47,21 +47,21 @@ class Span:
 def parse_spans(source: str) -> tuple[Span, ...]:
     """Parse a paragraph's source into spans. Adjacent plain text forms a single span."""
     parsed: list[Span] = []
-    words, end = "", 0
+    plain, end = "", 0
     for mark in _MARK.finditer(source):
-        words += source[end : mark.start()]
+        plain += source[end : mark.start()]
         end = mark.end()
         if mark["escaped"]:
-            words += mark["escaped"][1]
+            plain += mark["escaped"][1]
             continue
-        if words:
-            parsed.append(Span(SpanKind.words, words))
-            words = ""
+        if plain:
+            parsed.append(Span(SpanKind.words, plain))
+            plain = ""
         kind = SpanKind.note if mark["note"] is not None else SpanKind.emphasis
         parsed.append(Span(kind, _ESCAPED.sub(r"\1", mark[kind.value])))
-    words += source[end:]
-    if words:
-        parsed.append(Span(SpanKind.words, words))
+    plain += source[end:]
+    if plain:
+        parsed.append(Span(SpanKind.words, plain))
     return tuple(parsed)
 
 
@@ -87,8 +87,8 @@ def spans_to_source(pieces: tuple[Span, ...]) -> str:
     )
 
 
-def _escape_span_content(words: str) -> str:
-    return re.sub(r"[\\*^\[\]]", r"\\\g<0>", words)
+def _escape_span_content(text: str) -> str:
+    return re.sub(r"[\\*^\[\]]", r"\\\g<0>", text)
 
 
 _UNSUPPORTED_MARKUP: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
@@ -111,11 +111,11 @@ _UNCLOSED_MARKUP: Final = re.compile(r"(?<!\S)\*(?=\S)|(?<=\S)\*(?!\S)|\^\[")
 
 def check_marks(source: str) -> LazyMessage | None:
     """Return an error message for unsupported or unclosed markup, otherwise None."""
-    for pattern, sentence in _UNSUPPORTED_MARKUP:
+    for pattern, message in _UNSUPPORTED_MARKUP:
         if pattern.search(source):
-            return sentence
-    left = _MARK.sub("", source)
-    if _UNCLOSED_MARKUP.search(left):
+            return message
+    remainder = _MARK.sub("", source)
+    if _UNCLOSED_MARKUP.search(remainder):
         return msg(
             "A closing mark is missing. End emphasised text with * and a footnote with ]. To show an "
             "asterisk, type \\*."

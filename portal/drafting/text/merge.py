@@ -57,21 +57,21 @@ def merge_texts(base: str, theirs: str, yours: str) -> MergeResult:
     )
     result: list[str] = []
     conflicts: list[tuple[str, str]] = []
-    at = 0
+    position = 0
     for group in _group_overlapping(edits):
         start, end = group[0].start, max(edit.end for edit in group)
-        result += old[at:start]
-        at = end
-        first, second = (_apply_side(old, group, side, start, end) for side in (0, 1))
+        result += old[position:start]
+        position = end
+        their_side, your_side = (_apply_side(old, group, side, start, end) for side in (0, 1))
         if len({edit.side for edit in group}) == 1:
             result += _apply_side(old, group, group[0].side, start, end)
-        elif first == second:
-            result += first
+        elif their_side == your_side:
+            result += their_side
         else:
-            result += first + second
+            result += their_side + your_side
             if end > start:
-                conflicts.append((_describe(first), _describe(second)))
-    return MergeResult(_join_renumbered([*result, *old[at:]]), tuple(conflicts))
+                conflicts.append((_describe(their_side), _describe(your_side)))
+    return MergeResult(_join_renumbered([*result, *old[position:]]), tuple(conflicts))
 
 
 def list_changed_passages(old: str, new: str) -> tuple[RedlineRow, ...]:
@@ -115,14 +115,14 @@ def _describe(parts: Sequence[str], separator: str = "\n\n") -> str:
 
 def _find_edits(old: Sequence[str], new: Sequence[str], side: int) -> Iterator[_Edit]:
     """Yield the edits from *old* to *new*. Replacing n passages with n others gives n separate edits."""
-    for tag, start, end, first, last in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
+    for tag, start, end, new_start, new_end in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
         if tag == "equal":
             continue
-        if end - start == last - first:
+        if end - start == new_end - new_start:
             for n in range(end - start):
-                yield _Edit(start + n, start + n + 1, side, (new[first + n],))
+                yield _Edit(start + n, start + n + 1, side, (new[new_start + n],))
         else:
-            yield _Edit(start, end, side, tuple(new[first:last]))
+            yield _Edit(start, end, side, tuple(new[new_start:new_end]))
 
 
 def _group_overlapping(edits: Sequence[_Edit]) -> list[list[_Edit]]:

@@ -32,7 +32,7 @@ _JAPANESE_FORMULAS: Final = frozenset({"記", "以上", "敬具", "草々", "謹
 class Numbering:
     """The labels of one language's text: headings by section id, blocks by (section id, block id).
 
-    An unnumbered heading or block has no entry. ``Numbering()`` stands for a letter without numbers.
+    An unnumbered heading or block has no entry. ``Numbering()`` represents a letter without numbers.
     """
 
     headings: Mapping[str, str] = field(default_factory=dict)

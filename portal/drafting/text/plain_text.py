@@ -77,7 +77,7 @@ _IMAGE: Final = re.compile(r"!\[(.*)\]\(image:([0-9a-f]{64}):([0-9a-f]{64}):([0-
 _HEADING: Final = re.compile(r"(#{1,6})(?:\s+|$)")
 _ROW: Final = re.compile(r"\|.*\|")
 _HEADER_RULE: Final = re.compile(r"(?:\|\s*:?-+:?\s*)+\|")
-_REFERENCE: Final = re.compile(r"&#(38|45|60|91|123|124);")
+_CHAR_REFERENCE: Final = re.compile(r"&#(38|45|60|91|123|124);")
 _LOOKS_LIKE_SYNTAX: Final = re.compile(r"&(?=#\d+;)|<(?=br>)|\{(?=[#.])|\[(?=(?:by|期限)\s*[\d-]{10}\]$)")
 _WIDE: Final = re.compile(r"[⺀-鿿豈-﫿＀-￯　-〿\U00020000-\U0003ffff]")
 _CLOSING: Final = "{.closing}"
@@ -244,18 +244,18 @@ def _split_suffix(text: str, pattern: re.Pattern[str]) -> tuple[str, str]:
 
 def _decode(text: str) -> str:
     lines = (line.strip() for line in text.split("<br>"))
-    return _REFERENCE.sub(lambda match: chr(int(match[1])), "\n".join(line for line in lines if line))
+    return _CHAR_REFERENCE.sub(lambda match: chr(int(match[1])), "\n".join(line for line in lines if line))
 
 
 def _split_chunks(source: str) -> Iterator[Chunk]:
     chunk: Chunk | None = None
     parts: list[str] = []
     is_open = in_list = False
-    first = True
+    after_blank = True
     for number, raw in enumerate(re.split(r"\r\n?|\n", source), 1):
         line = raw.strip()
         if line in {"", ">"}:
-            is_open, first = False, True
+            is_open, after_blank = False, True
             continue
         marker = lists.parse_marker(line)
         starts_item = marker is not None and (in_list or marker.style in {lists.BULLET, lists.DECIMAL})
@@ -268,18 +268,18 @@ def _split_chunks(source: str) -> Iterator[Chunk]:
             and (not is_quote or chunk.text.startswith(">"))
         ):
             line = line.removeprefix(">").lstrip()
-            parts.append(_get_joint(parts[-1], line) + line)
+            parts.append(_get_line_separator(parts[-1], line) + line)
             continue
         if chunk:
             yield replace(chunk, text="".join(parts))
         indent = len(raw[: len(raw) - len(raw.lstrip())].expandtabs(len(_INDENT)))
-        chunk, parts = Chunk(number, indent, line, first), [line]
-        is_open, in_list, first = not (is_single or line.endswith(_CLOSING)), marker is not None, False
+        chunk, parts = Chunk(number, indent, line, after_blank), [line]
+        is_open, in_list, after_blank = not (is_single or line.endswith(_CLOSING)), marker is not None, False
     if chunk:
         yield replace(chunk, text="".join(parts))
 
 
-def _get_joint(previous: str, line: str) -> str:
+def _get_line_separator(previous: str, line: str) -> str:
     """Return what joins two lines of a block. A closing keeps its line break, so that it is reported."""
     if line.endswith(_CLOSING):
         return "<br>"
@@ -337,13 +337,13 @@ def text_to_source(text: ParsedText, language: str) -> str:
 def append_to_body(source: str, block: Block, language: str) -> str:
     """Return *source* with *block* added before the closing and whatever follows the signature."""
     lines = source.split("\n")
-    ends = (
+    end_lines = (
         chunk.line - 1
         for chunk, entry in SourceParser(source).chunks
         if entry
         and (follows_signature(entry) or (isinstance(entry, Block) and entry.kind is BlockKind.closing))
     )
-    lines.insert(next(ends, len(lines)), f"\n{_write_block(block, '', language)}\n")
+    lines.insert(next(end_lines, len(lines)), f"\n{_write_block(block, '', language)}\n")
     return "\n".join(lines)
 
 

@@ -163,28 +163,28 @@ def _extract_japanese(text: str) -> Iterator[Quantity]:
 def _parse_year(groups: Mapping[str, str | None]) -> int | None:
     """Return the year of a Japanese date, or None if it refers to the last-mentioned year (同年)."""
     if groups["era"]:
-        first = next(day for name, day in ERAS if name == groups["era"])
-        return first.year - 1 + (1 if groups["era_year"] == "元" else int(groups["era_year"] or 1))
+        era_start = next(day for name, day in ERAS if name == groups["era"])
+        return era_start.year - 1 + (1 if groups["era_year"] == "元" else int(groups["era_year"] or 1))
     return int(groups["year"]) if groups["year"] else None
 
 
-def _parse_other_quantity(groups: Mapping[str, str | None], written: str) -> Quantity:
+def _parse_other_quantity(groups: Mapping[str, str | None], wording: str) -> Quantity:
     """Parse a Japanese quantity other than a written-out date or an exhibit number."""
     if groups["iso"]:
-        return Quantity("date", groups["iso"], written)
+        return Quantity("date", groups["iso"], wording)
     if groups["article"]:
         return Quantity(
-            "article", groups["article"] + (f"-{groups['branch']}" if groups["branch"] else ""), written
+            "article", groups["article"] + (f"-{groups['branch']}" if groups["branch"] else ""), wording
         )
     if groups["recital"]:
-        return Quantity("article", groups["recital"], written)
+        return Quantity("article", groups["recital"], wording)
     if groups["currency"]:
         return Quantity(
-            "amount", _format_money(_parse_myriads(groups["amount"] or ""), groups["currency"]), written
+            "amount", _format_money(_parse_myriads(groups["amount"] or ""), groups["currency"]), wording
         )
     if groups["percent"]:
-        return Quantity("percent", f"{_parse_number(groups['percent']):g}", written)
-    return _make_period(int(groups["count"] or 0), groups["unit"] or "", written)
+        return Quantity("percent", f"{_parse_number(groups['percent']):g}", wording)
+    return _make_period(int(groups["count"] or 0), groups["unit"] or "", wording)
 
 
 def _format_money(value: float, currency: str) -> str:
@@ -200,8 +200,8 @@ def _format_date(year: str | int, month: int, day: str) -> str:
 
 
 def _make_period(count: int, unit: str, written: str) -> Quantity:
-    name, times = _UNITS[unit]
-    return Quantity("period", f"{count * times} {name}", written)
+    name, factor = _UNITS[unit]
+    return Quantity("period", f"{count * factor} {name}", written)
 
 
 def _parse_number(number: str) -> float:
@@ -215,8 +215,8 @@ def _parse_myriads(number: str) -> float:
     """Parse a number with Japanese multipliers, such as 1億2000万, 3千万 or 500."""
     total = 0.0
     for digits, scale in re.findall(r"([\d.,]+)((?:[千百]?[億万]|[千百])?)", number):
-        times = math.prod(_MULTIPLIERS[multiplier] for multiplier in scale)
-        total += _parse_number(digits.rstrip(",.") or "0") * times
+        factor = math.prod(_MULTIPLIERS[multiplier] for multiplier in scale)
+        total += _parse_number(digits.rstrip(",.") or "0") * factor
     return total
 
 

@@ -121,9 +121,9 @@ class RedlineRow:
             return msg("Image replaced.")
         if self.other is None:
             return msg("Style or indent changed.") if self.restyled else None
-        here = self.change is DiffKind.moved
-        where = {"heading": self.other.heading, "n": self.other.number}
-        return replace(_MOVE_MESSAGES[self.other.kind, here], params=where)
+        is_destination = self.change is DiffKind.moved
+        params = {"heading": self.other.heading, "n": self.other.number}
+        return replace(_MOVE_MESSAGES[self.other.kind, is_destination], params=params)
 
     @property
     def displayed_pieces(self) -> tuple[DiffPiece, ...]:
@@ -167,27 +167,27 @@ def group_redline_rows(lines: Sequence[RedlineRow]) -> tuple[RedlineGroup, ...]:
         for line in lines
     ]
     runs = [(same, [line for _, line in group]) for same, group in groupby(marked, itemgetter(0))]
-    long = [(same and len(group) > 1, group) for same, group in runs]
+    collapsible = [(same and len(group) > 1, group) for same, group in runs]
     return tuple(
         RedlineGroup(same, tuple(line for _, run in group for line in run))
-        for same, group in groupby(long, itemgetter(0))
+        for same, group in groupby(collapsible, itemgetter(0))
     )
 
 
 def render_block_runs(block: Block, language: str = "en") -> StyledRuns:
-    """Return a block as displayed, with its label, link addresses and deadline so that they are compared.
+    """Return a block as displayed, with its label, link URLs and deadline so that they are compared.
 
     Footnotes are shown inline, in brackets.
     """
-    words = list(_render_label(_KIND_LABELS.get(block.kind), language))
+    runs = list(_render_label(_KIND_LABELS.get(block.kind), language))
     if block.kind is BlockKind.demand and block.number:
-        words.append((f"{block.number}. ", 0))
+        runs.append((f"{block.number}. ", 0))
     elif block.kind is BlockKind.item:
-        words.append((f"{format_label(block.style, block.number)} ", 0))
-    words += _iter_styled_runs(parse_inline(block.text), language)
+        runs.append((f"{format_label(block.style, block.number)} ", 0))
+    runs += _iter_styled_runs(parse_inline(block.text), language)
     if block.deadline is not None:
-        words.append((f" [{block.deadline.isoformat()}]", 0))
-    return tuple(words)
+        runs.append((f" [{block.deadline.isoformat()}]", 0))
+    return tuple(runs)
 
 
 def _render_label(label: LazyMessage | None, language: str) -> StyledRuns:
@@ -195,15 +195,15 @@ def _render_label(label: LazyMessage | None, language: str) -> StyledRuns:
 
 
 def _iter_styled_runs(runs: Sequence[Run], language: str) -> Iterator[tuple[str, int]]:
-    opens, closes = ("［注：", "］") if language == "ja" else (" [Note: ", "]")
+    prefix, suffix = ("［注：", "］") if language == "ja" else (" [Note: ", "]")
     for url, linked in groupby(runs, lambda run: run.link):
         for run in linked:
             if run.note is None:
                 yield run.text, ITALIC * run.italic + BOLD * run.bold
                 continue
-            note = [(opens, 0), *_iter_styled_runs(run.note, language), (closes, 0)]
+            note = [(prefix, 0), *_iter_styled_runs(run.note, language), (suffix, 0)]
             yield from (
-                ("".join(text for text, _ in same), style) for style, same in groupby(note, itemgetter(1))
+                ("".join(text for text, _ in group), style) for style, group in groupby(note, itemgetter(1))
             )
         if url:
             yield f" <{url}>", 0
@@ -241,8 +241,8 @@ class _Side:
         )
         self.numbers = {(section_id, ""): number for number, section_id in enumerate(self.sections, 1)}
         for section in self.sections.values():
-            others = (block for block in section.blocks if block.kind is not BlockKind.demand)
-            self.numbers |= {(section.id, block.id): number for number, block in enumerate(others, 1)}
+            non_demands = (block for block in section.blocks if block.kind is not BlockKind.demand)
+            self.numbers |= {(section.id, block.id): number for number, block in enumerate(non_demands, 1)}
         self.blocks = {
             (section.id, block.id): block for section in self.sections.values() for block in section.blocks
         }
@@ -270,7 +270,7 @@ class _Comparison:
     def __init__(self, old: _Side, new: _Side) -> None:
         self.old, self.new = old, new
         self.source = match_blocks(tuple(old.sections.values()), tuple(new.sections.values()))
-        self.target = {old_place: new_place for new_place, old_place in self.source.items()}
+        self.target = {old_location: new_location for new_location, old_location in self.source.items()}
         weights = [len(section.blocks) for section in new.sections.values()]
         self.staying = find_unmoved(list(old.sections), list(new.sections), weights)
 
@@ -305,8 +305,8 @@ class _Comparison:
         if section_id not in self.old.sections:
             return _build_row((section_id, "heading"), (), heading)
         before = self.old.render_heading(section_id)
-        moved = None if section_id in self.staying else self.old.get_position((section_id, ""))
-        row = _build_row((section_id, "heading"), before, heading, moved)
+        origin = None if section_id in self.staying else self.old.get_position((section_id, ""))
+        row = _build_row((section_id, "heading"), before, heading, origin)
         return (
             _mark_restyled(row)
             if self.old.sections[section_id].level != self.new.sections[section_id].level
@@ -317,36 +317,36 @@ class _Comparison:
         """Yield the lines of a section of the new text, including blocks that were removed or moved away."""
         before = self.old.sections[section_id].blocks if section_id in self.old.sections else ()
         after = self.new.sections[section_id].blocks
-        later = [self.target.get((section_id, block.id), ("", "")) for block in before]
+        targets = [self.target.get((section_id, block.id), ("", "")) for block in before]
         # Compare by new ids: a block may have been given a new id within its section.
-        order = [target[1] if target[0] == section_id else "" for target in later]
-        staying = find_unmoved(order, [block.id for block in after], [len(block.text) for block in after])
+        order = [target[1] if target[0] == section_id else "" for target in targets]
+        unmoved = find_unmoved(order, [block.id for block in after], [len(block.text) for block in after])
         old = [
-            (True, new_id) if new_id in staying else (False, block.id)
+            (True, new_id) if new_id in unmoved else (False, block.id)
             for new_id, block in zip(order, before, strict=True)
         ]
         for in_new_text, block_id in _interleave_keys(old, [(True, block.id) for block in after]):
             if in_new_text:
-                yield self._build_new_row((section_id, block_id), stays=block_id in staying)
+                yield self._build_new_row((section_id, block_id), is_unmoved=block_id in unmoved)
             else:
                 yield self._build_departed_row((section_id, block_id))
 
-    def _build_new_row(self, place: PassageLocation, *, stays: bool) -> RedlineRow:
-        block, source = self.new.blocks[place], self.source.get(place)
-        words = render_block_runs(block, self.new.language)
+    def _build_new_row(self, location: PassageLocation, *, is_unmoved: bool) -> RedlineRow:
+        block, source = self.new.blocks[location], self.source.get(location)
+        after = render_block_runs(block, self.new.language)
         if source is None:
-            row = _build_row((place[0], block.kind.value), (), words)
+            row = _build_row((location[0], block.kind.value), (), after)
             return replace(row, level=block.level, images=(None, block.image))
         old = self.old.blocks[source]
         before = render_block_runs(old, self.old.language)
-        moved = None if stays else self.old.get_position(source)
-        row = _build_row((place[0], block.kind.value), before, words, moved)
+        origin = None if is_unmoved else self.old.get_position(source)
+        row = _build_row((location[0], block.kind.value), before, after, origin)
         row = replace(row, level=block.level, images=(old.image, block.image))
         return row if _get_style(old) == _get_style(block) else _mark_restyled(row)
 
-    def _build_departed_row(self, place: PassageLocation) -> RedlineRow:
-        block, target = self.old.blocks[place], self.target.get(place)
-        line = _build_row((place[0], block.kind.value), render_block_runs(block, self.old.language), ())
+    def _build_departed_row(self, location: PassageLocation) -> RedlineRow:
+        block, target = self.old.blocks[location], self.target.get(location)
+        line = _build_row((location[0], block.kind.value), render_block_runs(block, self.old.language), ())
         if target is None:
             return replace(line, level=block.level, images=(block.image, None))
         return RedlineRow(
@@ -362,12 +362,12 @@ def _mark_restyled(row: RedlineRow) -> RedlineRow:
 
 
 def _build_row(
-    what: tuple[str, str], old: StyledRuns, new: StyledRuns, moved: PassagePosition | None = None
+    section_and_kind: tuple[str, str], old: StyledRuns, new: StyledRuns, origin: PassagePosition | None = None
 ) -> RedlineRow:
     """Build the line for a (section id, kind) pair. Pass ``()`` for the side that lacks the passage."""
     change = (
         DiffKind.moved
-        if moved is not None
+        if origin is not None
         else DiffKind.added
         if not old
         else DiffKind.removed
@@ -376,18 +376,18 @@ def _build_row(
         if old == new
         else DiffKind.changed
     )
-    return RedlineRow(*what, change, diff_runs(old, new), moved)
+    return RedlineRow(*section_and_kind, change, diff_runs(old, new), origin)
 
 
 def _interleave_keys(old: Sequence[MergeKey], new: Sequence[MergeKey]) -> Iterator[MergeKey]:
     """Yield the new keys in order, with each departed old key after the key that it used to follow."""
-    new_keys, behind, last = set(new), defaultdict[MergeKey | None, list[MergeKey]](list), None
+    new_keys, departed_after, last = set(new), defaultdict[MergeKey | None, list[MergeKey]](list), None
     for key in old:
         if key in new_keys:
             last = key
         else:
-            behind[last].append(key)
-    yield from behind[None]
+            departed_after[last].append(key)
+    yield from departed_after[None]
     for key in new:
         yield key
-        yield from behind[key]
+        yield from departed_after[key]

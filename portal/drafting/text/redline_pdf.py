@@ -92,14 +92,14 @@ def render_redline_pdf(printed: RedlinePdfContent) -> bytes:
         made_at=printed.new.published_at,
         subject=str(get_localized_text(printed.subject, printed.style.language)),
     )
-    sheet = PdfCanvas(metadata, PAGE)
+    canvas = PdfCanvas(metadata, PAGE)
     draw_pages(
-        sheet,
+        canvas,
         paginate_blocks(_build_blocks(printed), FRAME),
         FRAME,
         partial(_draw_header_and_footer, printed),
     )
-    return sheet.finish()
+    return canvas.finish()
 
 
 def _build_blocks(content: RedlinePdfContent) -> Iterator[FlowBlock | PageBreak]:
@@ -111,9 +111,9 @@ def _build_blocks(content: RedlinePdfContent) -> Iterator[FlowBlock | PageBreak]
         get_localized_text(content.subject, language), language, size=SIZE, colour=BLACK, after=8
     )
     for revision in (content.old, content.new):
-        at = " ".join(format_instant(revision.published_at, content.style))
+        timestamp = " ".join(format_instant(revision.published_at, content.style))
         label = msg("Revision %(n)s", n=revision.number)
-        yield make_small_text(f"{content.translate(label)}   {at}   {revision.digest}", language)
+        yield make_small_text(f"{content.translate(label)}   {timestamp}   {revision.digest}", language)
     for number, note in content.notes:
         label = msg("Change summary for revision %(n)s:", n=number)
         yield make_small_text(f"{content.translate(label)} {note}", language, size=9, colour=BLACK, before=5)
@@ -177,6 +177,7 @@ class RedlineParagraph:
     """A layout block with underlined and struck-through pieces. ``bar`` draws a bar in the left margin.
 
     Lengths are in points. Old and new pieces are wrapped as one text, so both versions can be read.
+    ``keep`` keeps the block on the same page as the next one.
     """
 
     pieces: Sequence[DiffPiece]
@@ -195,11 +196,11 @@ class RedlineParagraph:
     def measure(self, width: float) -> list[float]:
         text = "".join(piece.text for piece in self.pieces)
         self._lines = []
-        at = 0
+        offset = 0
         for line in line_breaks.break_lines(text, self.style.width, (width - self.indent) * 1000 / self.size):
-            end = at + len(line.rstrip(" \u3000\n"))
-            self._lines.append(list(_slice_pieces(self.pieces, at, end)))
-            at += len(line)
+            end = offset + len(line.rstrip(" \u3000\n"))
+            self._lines.append(list(_slice_pieces(self.pieces, offset, end)))
+            offset += len(line)
         return [self.leading] * len(self._lines)
 
     def least(self) -> tuple[int, int]:
@@ -233,9 +234,9 @@ class RedlineParagraph:
         for left, y, right, colour in rules:
             sheet.rule(left, y, right, weight=0.7, colour=colour)
         if self.bar:
-            low = top - (end - start) * self.leading
+            bottom = top - (end - start) * self.leading
             with sheet.artifact():
-                sheet.put(f"0.10 0.17 0.30 rg {x - 9:.2f} {low:.2f} 1.6 {top - low:.2f} re f")
+                sheet.put(f"0.10 0.17 0.30 rg {x - 9:.2f} {bottom:.2f} 1.6 {top - bottom:.2f} re f")
 
     def _family(self, piece: DiffPiece) -> FontFamily:
         return (
@@ -245,24 +246,24 @@ class RedlineParagraph:
 
 def _slice_pieces(pieces: Sequence[DiffPiece], start: int, end: int) -> Iterator[DiffPiece]:
     """Yield the parts of *pieces* between offsets *start* and *end* of their joined text."""
-    at = 0
+    offset = 0
     for piece in pieces:
-        text = piece.text[max(start - at, 0) : max(end - at, 0)]
+        text = piece.text[max(start - offset, 0) : max(end - offset, 0)]
         if text:
             yield replace(piece, text=text)
-        at += len(piece.text)
+        offset += len(piece.text)
 
 
-def _draw_header_and_footer(content: RedlinePdfContent, sheet: PdfCanvas, page: int, pages: int) -> None:
+def _draw_header_and_footer(content: RedlinePdfContent, canvas: PdfCanvas, page: int, pages: int) -> None:
     """Draw the revision numbers, the page number and the rehearsal stamp."""
     style = get_sans_family(content.style.language)
-    with sheet.artifact("Pagination"):
+    with canvas.artifact("Pagination"):
         if content.rehearsal:
             font, red = get_sans_family("ja"), COLOURS[DiffKind.removed]
-            sheet.draw_text(PAGE[0] / 2, PAGE[1] - 32, REHEARSAL, 10, style=font, align="centre", colour=red)
+            canvas.draw_text(PAGE[0] / 2, PAGE[1] - 32, REHEARSAL, 10, style=font, align="centre", colour=red)
         if page > 1:
-            sheet.draw_text(FRAME.left, PAGE[1] - 52, content.title, 8.5, style=style, colour=GREY)
+            canvas.draw_text(FRAME.left, PAGE[1] - 52, content.title, 8.5, style=style, colour=GREY)
         footer = content.translate(msg("Page %(page)s of %(pages)s", page=page, pages=pages))
-        sheet.draw_text(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
+        canvas.draw_text(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
     if page > 1:
-        sheet.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)
+        canvas.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)

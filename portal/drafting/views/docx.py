@@ -59,7 +59,10 @@ class WordImportForm(AudienceForm):
 
 @dataclass(frozen=True)
 class ChangePreview:
-    """An imported change with some surrounding text, for the preview page."""
+    """An imported change with some surrounding text, for the preview page.
+
+    ``found`` is the change, and ``behind`` the text of the passage that it is to follow, if any.
+    """
 
     found: ImportedChange
     heading: str
@@ -111,13 +114,13 @@ def word(revision_id: str) -> ResponseReturnValue:
 def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> str:
     """Render the upload form, or the preview if a file has been uploaded."""
     letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
-    file, reading, problems = request.args.get("file", ""), None, form.problems
+    file, result, problems = request.args.get("file", ""), None, form.problems
     if file and not problems:
         try:
-            reading = _read_upload(revision, get_upload_store().get(f"sha256:{file}"))
+            result = _read_upload(revision, get_upload_store().get(f"sha256:{file}"))
         except NotFound:
             problems = (FieldError("file", msg("The file is no longer available. Upload it again.")),)
-    take_form = WordImportForm(None, file=file, name=request.args.get("name", "")).set_audience_choices(
+    import_form = WordImportForm(None, file=file, name=request.args.get("name", "")).set_audience_choices(
         get_letter_rules(revision.letter_id)
     )
     return render_template(
@@ -126,14 +129,14 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
         letter=letter,
         form=form,
         problems=problems,
-        reading=reading,
-        import_form=take_form,
-        changes=[_build_preview(revision, change) for change in reading.changes] if reading else (),
+        reading=result,
+        import_form=import_form,
+        changes=[_build_preview(revision, change) for change in result.changes] if result else (),
         headings={
             (comment.language, comment.place): get_passage(
                 revision.document, comment.language, comment.place
             ).heading
-            for comment in (reading.comments if reading else ())
+            for comment in (result.comments if result else ())
         },
     )
 
@@ -150,10 +153,10 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     if request.form.get("do") == "discard":
         get_upload_store().remove(digest)
         return flash_and_redirect(msg("Upload cancelled."), ".revision", revision_id=revision_id)
-    reading = _read_upload(revision, get_upload_store().get(digest))
-    chosen = set(request.form.getlist("take"))
-    changes = [change for number, change in enumerate(reading.changes) if f"change-{number}" in chosen]
-    comments = [comment for number, comment in enumerate(reading.comments) if f"comment-{number}" in chosen]
+    result = _read_upload(revision, get_upload_store().get(digest))
+    selected = set(request.form.getlist("take"))
+    changes = [change for number, change in enumerate(result.changes) if f"change-{number}" in selected]
+    comments = [comment for number, comment in enumerate(result.comments) if f"comment-{number}" in selected]
     db.run(
         importer.import_word_edits,
         act,
@@ -186,23 +189,23 @@ def _find_source_revision(act: Actor, revision: RevisionView, data: bytes) -> Re
 def _build_preview(revision: RevisionView, imported: ImportedChange) -> ChangePreview:
     change = imported.change
     target = get_passage(revision.document, imported.language, change.place)
-    behind = ""
+    preceding_text = ""
     if change.behind is not None:
-        after = get_passage(revision.document, imported.language, change.behind)
-        behind = to_plain_text(after.source) or after.heading
+        preceding = get_passage(revision.document, imported.language, change.behind)
+        preceding_text = to_plain_text(preceding.source) or preceding.heading
     block = get_block(get_language_text(revision.document, imported.language), change.place)
     pieces = list(diff_change(change, block or target.source, imported.language))
     if len(pieces) > 1 and pieces[0].change is DiffKind.same:
         pieces[0] = replace(pieces[0], text=_truncate_start(pieces[0].text))
     if len(pieces) > 1 and pieces[-1].change is DiffKind.same:
         pieces[-1] = replace(pieces[-1], text=_truncate_start(pieces[-1].text[::-1])[::-1])
-    return ChangePreview(imported, target.heading, tuple(pieces), behind)
+    return ChangePreview(imported, target.heading, tuple(pieces), preceding_text)
 
 
 def _truncate_start(text: str) -> str:
     """Return the end of *text*, starting at a word boundary if there is one nearby."""
     if len(text) <= CONTEXT_LENGTH:
         return text
-    end = text[-CONTEXT_LENGTH:]
-    first, _, others = end.partition(" ")
-    return "…" + (others if others and len(first) < CONTEXT_LENGTH // 3 else end)
+    tail = text[-CONTEXT_LENGTH:]
+    first, _, remainder = tail.partition(" ")
+    return "…" + (remainder if remainder and len(first) < CONTEXT_LENGTH // 3 else tail)

@@ -102,9 +102,9 @@ def _require_same_languages(view: LetterView) -> None:
 
 
 def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
-    """Do what the pressed button asks for besides saving."""
+    """Perform the submit button's action, after the form has been saved."""
     if "continue" in request.form:
-        # Only a published text can be in a vote, where a change may count as a correction.
+        # Only a published text can be in a signing round, where a change may count as a correction.
         return redirect(
             url_for("signoffs.edited" if view.latest else "sending.review", letter_id=view.id), 303
         )
@@ -118,9 +118,9 @@ def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseRet
 
 
 def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
-    chosen = [(request.form.get(f"language_{code}", code), code) for code in view.languages]
+    selections = [(request.form.get(f"language_{code}", code), code) for code in view.languages]
     prevailing = request.form.get("prevails", view.prevails)
-    pairs = [pair for pair in (*chosen, (request.form.get("translation", ""), view.prevails)) if pair[0]]
+    pairs = [pair for pair in (*selections, (request.form.get("translation", ""), view.prevails)) if pair[0]]
     if len(dict(pairs)) != len(pairs):
         raise ValidationError([FieldError("languages", msg("Select each language only once."))])
     db.run(
@@ -129,7 +129,7 @@ def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
         letter_id=view.id,
         sources=dict(pairs),
         prevails=next(
-            (new for new, old in chosen if new and old == prevailing), pairs[0][0] if pairs else ""
+            (new for new, old in selections if new and old == prevailing), pairs[0][0] if pairs else ""
         ),
         versions={code: form[f"version_{code}"].data for code in view.languages},
     )
@@ -144,11 +144,11 @@ def _import_into_form(view: LetterView, form: Any) -> dict[str, Any]:
         if len(texts) == len(view.languages) == 1:
             texts = dict(zip(view.languages, texts.values(), strict=True))
         if unknown := [code for code in texts if code not in view.languages]:
-            sentence = msg(
+            message = msg(
                 "The file is in %(language)s. Add that language to the letter first.",
                 language=get_localized_language_name(unknown[0]),
             )
-            raise make_file_error(sentence)
+            raise make_file_error(message)
     except ValidationError as error:
         return {"rejected": error.problems}
     _save_images(imported.images.values())
@@ -195,13 +195,13 @@ def _try_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
     try:
         _save_edited(act, view, form)
     except StaleTextError as error:
-        began = form[f"began_{error.language}"].data
+        base_text = form[f"began_{error.language}"].data
         return {
             "clash": error,
             "theirs": merge.list_changed_passages(
-                plain_text.remove_ids(began), plain_text.remove_ids(error.theirs.text)
+                plain_text.remove_ids(base_text), plain_text.remove_ids(error.theirs.text)
             )
-            if began
+            if base_text
             else (),
         }
     except ValidationError as error:
@@ -240,9 +240,9 @@ def _merge_into_form(view: LetterView, form: Any) -> dict[str, merge.MergeResult
     """Merge the stored text into the form's text, without saving."""
     result = {}
     for code, stored in db.read(working_copy.get_working_copy, current_actor(), letter_id=view.id).items():
-        began, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
-        if began and form[f"version_{code}"].data != stored.version:
-            result[code] = merge.merge_texts(*map(plain_text.remove_ids, (began, stored.text, yours)))
+        base_text, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
+        if base_text and form[f"version_{code}"].data != stored.version:
+            result[code] = merge.merge_texts(*map(plain_text.remove_ids, (base_text, stored.text, yours)))
             _set_base_version(form, stored, result[code].text)
     return result
 
@@ -272,8 +272,8 @@ def _quote_location(problem: FieldError, texts: Mapping[str, plain_text.ParsedTe
     source = get_passage_source(texts[code], (section_id, block_id)) if code in texts and section_id else None
     if not source:
         return problem
-    words = " ".join(to_plain_text(source).split())
-    excerpt = words if len(words) <= _EXCERPT_LENGTH else words[:_EXCERPT_LENGTH] + "…"
+    plain = " ".join(to_plain_text(source).split())
+    excerpt = plain if len(plain) <= _EXCERPT_LENGTH else plain[:_EXCERPT_LENGTH] + "…"
     return FieldError(msg("“%(text)s”", text=excerpt), problem.sentence)
 
 

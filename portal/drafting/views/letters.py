@@ -118,7 +118,7 @@ def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
 
     act = current_actor()
     old, new, lines = db.read(service.compare_revisions, act, old_id=since, new_id=revision_id)
-    printed = RedlinePdfContent(
+    content = RedlinePdfContent(
         association=db.fetch(members.get_association).names,
         subject=new.subject,
         old=ComparedRevision(old.number, old.digest, old.published_at),
@@ -129,7 +129,7 @@ def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
         rehearsal=current_settings().rehearsal,
     )
     name = f"changes-{old.number}-{new.number}.pdf"
-    data = io.BytesIO(render_redline_pdf(printed))
+    data = io.BytesIO(render_redline_pdf(content))
     return send_file(data, mimetype="application/pdf", as_attachment=True, download_name=name, max_age=0)
 
 

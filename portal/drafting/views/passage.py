@@ -216,7 +216,7 @@ def _render_page(
     forms |= propose_forms or {}
     for code, form in forms.items():
         form.text.set_language(code, is_plain=not place[1])
-    where: dict[str, Any] = {"section_id": place[0] or "-", "block_id": place[1] or "-"}
+    path_args: dict[str, Any] = {"section_id": place[0] or "-", "block_id": place[1] or "-"}
     page = render_template(
         "drafting/passage.html",
         revision=revision,
@@ -225,8 +225,8 @@ def _render_page(
         codes=codes,
         texts=texts,
         title=passages.get_passage_titles(revision.document, codes[0]).get(place),
-        where=where,
-        address=url_for(".passage", revision_id=revision_id, **where),
+        where=path_args,
+        address=url_for(".passage", revision_id=revision_id, **path_args),
         threads=[
             thread
             for thread in db.read(comments.list_threads, act, revision_id=revision_id)

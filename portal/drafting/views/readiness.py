@@ -66,11 +66,11 @@ def readiness(letter_id: str) -> ResponseReturnValue:
 @route(bp, "/drafts/<letter_id>/readiness/counsel", Permission.text_edit, methods=("POST",))
 def ask_counsel(letter_id: str) -> ResponseReturnValue:
     """Submit the draft's flagged passages to counsel."""
-    waiting = db.run(readiness_service.screen_working_copy, current_actor(), letter_id=letter_id)
-    sentence = msg_plural(
-        "%(n)s item is awaiting review by counsel.", "%(n)s items are awaiting review by counsel.", waiting
+    pending = db.run(readiness_service.screen_working_copy, current_actor(), letter_id=letter_id)
+    message = msg_plural(
+        "%(n)s item is awaiting review by counsel.", "%(n)s items are awaiting review by counsel.", pending
     )
-    return flash_and_redirect(sentence, "drafting.readiness", letter_id=letter_id)
+    return flash_and_redirect(message, "drafting.readiness", letter_id=letter_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/wording", Permission.comment_moderate)

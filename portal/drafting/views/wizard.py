@@ -96,8 +96,8 @@ def brief(campaign_id: str) -> ResponseReturnValue:
 
 def _build_step_url(campaign_id: str, view: WizardState, step: WizardStep) -> str:
     """Return the URL of *step*, which shows the errors if it was saved with any."""
-    lacks = "yes" if step in view.parts and step in view.lacks else None
-    return url_for("drafting.brief_step", campaign_id=campaign_id, step=step.value, lacks=lacks)
+    show_errors = "yes" if step in view.parts and step in view.lacks else None
+    return url_for("drafting.brief_step", campaign_id=campaign_id, step=step.value, lacks=show_errors)
 
 
 def _build_resume_url(campaign_id: str, view: WizardState) -> str:
@@ -127,15 +127,15 @@ def _build_task_list(campaign_id: str, view: WizardState) -> list[dict[str, Any]
         }
         for step in WizardStep
     ]
-    last = {
+    preview_item = {
         "title": msg("Preview and create the letter").render(current_language()),
         "state": "now" if view.is_complete else "later",
         "text": msg("Preview the letter, then open it in the editor.").render(current_language()),
         "action": msg("Preview").render(current_language()),
     }
     if view.is_complete:
-        last["href"] = url_for("drafting.brief_look", campaign_id=campaign_id)
-    return [*items, last]
+        preview_item["href"] = url_for("drafting.brief_look", campaign_id=campaign_id)
+    return [*items, preview_item]
 
 
 def _describe_step_errors(view: WizardState, step: WizardStep) -> str:
@@ -173,24 +173,24 @@ def brief_step(campaign_id: str, step: str) -> ResponseReturnValue:
         return _render_step(campaign_id, view, current_step, view.parts.get(current_step))
     groups = _build_groups(view, current_step, _build_submitted_skeleton(view, current_step))
     form = build_step_form(groups, 0, current_language())
-    part = parse_step_answers(current_step, groups, read_form_answers(form, groups))
+    answers = parse_step_answers(current_step, groups, read_form_answers(form, groups))
     if not form.validate_on_submit():
-        return _render_step(campaign_id, view, current_step, part, status=422)
-    part = _apply_row_action(current_step, part)
+        return _render_step(campaign_id, view, current_step, answers, status=422)
+    answers = _apply_row_action(current_step, answers)
     try:
         db.run(
             wizard.save_step,
             act,
             campaign_id=campaign_id,
             step=current_step,
-            answers=part,
+            answers=answers,
             version=form.version.data or 0,
         )
     except StaleStepError as error:
-        return _render_step(campaign_id, view, current_step, part, clash=error, status=409)
+        return _render_step(campaign_id, view, current_step, answers, clash=error, status=409)
     except ValidationError as error:
-        return _render_step(campaign_id, view, current_step, part, problems=error.problems, status=422)
-    return _respond_after_save(campaign_id, current_step, part)
+        return _render_step(campaign_id, view, current_step, answers, problems=error.problems, status=422)
+    return _respond_after_save(campaign_id, current_step, answers)
 
 
 def _build_submitted_skeleton(view: WizardState, step: WizardStep) -> dict[str, Any]:
@@ -244,15 +244,15 @@ def _render_step(
     status: int = 200,
 ) -> ResponseReturnValue:
     saved = clash.theirs if clash else view.saved.get(step)
-    current = part if part is not None else get_default_answers(step, view.known, view.languages)
-    groups = _build_groups(view, step, current)
+    answers = part if part is not None else get_default_answers(step, view.known, view.languages)
+    groups = _build_groups(view, step, answers)
     form = build_step_form(groups, saved.version if saved else 0, current_language())
     # Use the stored version: after a conflict the user sees both, so the next save may overwrite.
     form.version.raw_data, form.version.data = None, saved.version if saved else 0
-    lacks = explain_errors(groups, view.lacks.get(step, ())) if part is not None and not clash else ()
+    step_errors = explain_errors(groups, view.lacks.get(step, ())) if part is not None and not clash else ()
     if not show_missing and "lacks" not in request.args:  # The user may still be filling in the page.
-        lacks = tuple(problem for problem in lacks if has_invalid_answer(groups, [problem]))
-    unassigned = attach_step_errors(form, groups, lacks, current_language())
+        step_errors = tuple(problem for problem in step_errors if has_invalid_answer(groups, [problem]))
+    unassigned = attach_step_errors(form, groups, step_errors, current_language())
     page = render_template(
         "drafting/brief_step.html",
         campaign=db.read(campaigns.get_campaign, current_actor(), campaign_id),

@@ -1,7 +1,7 @@
 """Load the example briefs, with their deadlines moved into the future.
 
 The files have fixed deadlines, and the letters in ``docs/examples`` are generated from them unchanged. A new
-letter needs later ones, because a vote cannot open with a deadline in the past.
+letter needs later ones, because a signing round cannot open with a deadline in the past.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from portal.drafting.readiness.consistency_checks import detect_country, is_work
 
 FOLDER: Final = PACKAGE_DIR / "rehearsal" / "example"
 MIN_LEAD_TIME: Final = timedelta(weeks=6)
-"""Minimum time until the first deadline: for reading, voting, countersigning and the addressee's reply."""
+"""Minimum time until the first deadline: for reading, signing, countersigning and the addressee's reply."""
 
 _DEADLINE: Final = re.compile(r"^(deadline = )(\d{4}-\d\d-\d\d)$", re.MULTILINE)
 
@@ -28,16 +28,16 @@ def load_example_brief(name: str, on: date) -> str:
     and then on to the addressee's next working day if necessary.
     """
     text = (FOLDER / name).read_text(encoding="utf-8")
-    due = [date.fromisoformat(iso_date) for _, iso_date in _DEADLINE.findall(text)]
-    if not due or min(due) >= on + MIN_LEAD_TIME:
+    deadlines = [date.fromisoformat(iso_date) for _, iso_date in _DEADLINE.findall(text)]
+    if not deadlines or min(deadlines) >= on + MIN_LEAD_TIME:
         return text
-    weeks = -((min(due) - on - MIN_LEAD_TIME) // timedelta(weeks=1))
+    weeks = -((min(deadlines) - on - MIN_LEAD_TIME) // timedelta(weeks=1))
     country = detect_country(tomllib.loads(text)["addressee"].get("address", {}))
 
-    def moved(match: re.Match[str]) -> str:
+    def shift_deadline(match: re.Match[str]) -> str:
         day = date.fromisoformat(match[2]) + timedelta(weeks=weeks)
         while not is_working_day(day, country):
             day += timedelta(days=1)
         return f"{match[1]}{day.isoformat()}"
 
-    return _DEADLINE.sub(moved, text)
+    return _DEADLINE.sub(shift_deadline, text)

@@ -57,7 +57,7 @@ class WizardQuestion:
     @property
     def name(self) -> str:
         """The form field name for the path, such as ``facts-2-text-en``."""
-        return "-".join(key or place for key, place in _TOKEN.findall(self.path))
+        return "-".join(key or index for key, index in _TOKEN.findall(self.path))
 
 
 @dataclass(frozen=True)
@@ -75,9 +75,9 @@ EMPTY_CHOICE_LABEL: Final = msg("Select")
 
 def get_at_path(value: Any, path: str) -> Any:
     """Return the value at *path*, or None. List indexes start at 1."""
-    for key, place in _TOKEN.findall(path):
+    for key, index in _TOKEN.findall(path):
         try:
-            value = value[key] if key else value[int(place) - 1]
+            value = value[key] if key else value[int(index) - 1]
         except (KeyError, IndexError, TypeError, ValueError):
             return None
     return value
@@ -85,16 +85,16 @@ def get_at_path(value: Any, path: str) -> Any:
 
 def set_at_path(value: dict[str, Any], path: str, one: Any) -> None:
     """Set the value at *path* to *one*, creating missing containers."""
-    tokens = [key or int(place) - 1 for key, place in _TOKEN.findall(path)]
+    tokens = [key or int(index) - 1 for key, index in _TOKEN.findall(path)]
     node: Any = value
-    for token, following in zip(tokens, [*tokens[1:], None], strict=True):
-        fresh: Any = one if following is None else [] if isinstance(following, int) else {}
+    for token, next_token in zip(tokens, [*tokens[1:], None], strict=True):
+        child: Any = one if next_token is None else [] if isinstance(next_token, int) else {}
         if isinstance(token, int):
             node.extend({} for _ in range(token + 1 - len(node)))
-            if following is None:
+            if next_token is None:
                 node[token] = one
-        elif following is None or token not in node:
-            node[token] = fresh
+        elif next_token is None or token not in node:
+            node[token] = child
         node = node[token]
 
 
@@ -128,7 +128,7 @@ def build_text_questions(
 
 
 def collect_answers(groups: Iterable[QuestionGroup], typed: Mapping[str, Any]) -> dict[str, Any]:
-    """Convert the submitted values, keyed by question name, to a part of the brief.
+    """Convert the submitted values *typed*, keyed by question name, to a part of the brief.
 
     Empty optional values are omitted. If a text is entered in one language, its other languages are kept even
     when empty.
@@ -190,18 +190,18 @@ def find_question_for_error(groups: Iterable[QuestionGroup], problem: FieldError
 def edit_rows(part: Mapping[str, Any], what: str, path: str) -> dict[str, Any]:
     """Return a copy of *part* with a row appended (``add``), removed (``remove``) or moved up (``up``).
 
-    *path* is that of the list for ``add``, and otherwise that of the row, such as ``facts[2]``. A path that
-    matches no row changes nothing.
+    *what* is the action. *path* is that of the list for ``add``, and otherwise that of the row, such as
+    ``facts[2]``. A path that matches no row changes nothing.
     """
     changed = deepcopy(dict(part))
     if what == "add":
         set_at_path(changed, f"{path}[{len(get_at_path(changed, path) or ()) + 1}]", {})
         return changed
-    listed, _, place = path.removesuffix("]").rpartition("[")
-    rows = get_at_path(changed, listed)
-    if not isinstance(rows, list) or not 1 <= parse_form_number(place) <= len(rows):
+    list_path, _, index = path.removesuffix("]").rpartition("[")
+    rows = get_at_path(changed, list_path)
+    if not isinstance(rows, list) or not 1 <= parse_form_number(index) <= len(rows):
         return changed
-    row = rows.pop(int(place) - 1)
+    row = rows.pop(int(index) - 1)
     if what == "up":
-        rows.insert(max(int(place) - 2, 0), row)
+        rows.insert(max(int(index) - 2, 0), row)
     return changed

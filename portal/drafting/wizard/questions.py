@@ -80,7 +80,10 @@ EXCERPT_LENGTH: Final = 110
 
 @dataclass(frozen=True)
 class QuestionBuilder:
-    """A builder for a step's questions. ``part`` holds the step's current answers."""
+    """A builder for a step's questions. ``part`` holds the step's current answers.
+
+    ``known`` is the campaign data, and ``reader`` the language for clause excerpts and names.
+    """
 
     part: Mapping[str, Any]
     known: WizardContext
@@ -293,20 +296,20 @@ def _build_facts_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
 
 
 def _build_law_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
-    chosen = list(builder.part.get("jurisdictions") or ())
+    selected_laws = list(builder.part.get("jurisdictions") or ())
     laws: Options = tuple((code, LAW_LABELS[code]) for code in JURISDICTIONS)
-    fitting = [
+    applicable = [
         clause
         for clause in builder.known.clauses
-        if clause.jurisdiction in {"any", *(chosen or JURISDICTIONS)}
+        if clause.jurisdiction in {"any", *(selected_laws or JURISDICTIONS)}
     ]
-    answered = {get_argument_name(clause) for clause in fitting if clause.purpose is ClausePurpose.frame}
+    rebutted = {get_argument_name(clause) for clause in applicable if clause.purpose is ClausePurpose.frame}
     arguments = sorted(
-        {*answered, *(builder.part.get("frames") or ())}
+        {*rebutted, *(builder.part.get("frames") or ())}
     )  # Keep inapplicable ones, to deselect.
-    extra = [
+    optional_clauses = [
         clause
-        for clause in fitting
+        for clause in applicable
         if clause.optional
         and clause.id != OPT_OUT_NOTICE_CLAUSE
         and not clause.id.startswith(PUBLICATION_CLAUSE_PREFIX)
@@ -318,14 +321,14 @@ def _build_law_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 GOVERNING_LAW_FIELD,
                 QuestionKind.one,
                 msg("Main jurisdiction"),
-                next(iter(chosen), None),
+                next(iter(selected_laws), None),
                 options=(("", EMPTY_CHOICE_LABEL), *laws),
             ),
             WizardQuestion(
                 OTHER_LAWS_FIELD,
                 QuestionKind.many,
                 msg("Other jurisdictions"),
-                chosen[1:],
+                selected_laws[1:],
                 optional=True,
                 options=laws,
             ),
@@ -348,7 +351,9 @@ def _build_law_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 QuestionKind.many,
                 msg("Optional clauses"),
                 optional=True,
-                options=tuple((clause.id, _label_clause(clause, builder.reader)) for clause in extra),
+                options=tuple(
+                    (clause.id, _label_clause(clause, builder.reader)) for clause in optional_clauses
+                ),
             ),
         ),
     )
@@ -365,7 +370,7 @@ def _build_demands_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup
     )
 
     def demand(row: str) -> Iterable[WizardQuestion]:
-        chosen = next(
+        selected = next(
             (
                 clause
                 for clause in builder.known.clauses
@@ -373,8 +378,8 @@ def _build_demands_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup
             ),
             None,
         )
-        hint = chosen and msg(
-            "Wording in the letter: %(words)s", words=_format_clause_text(chosen, builder.reader)
+        hint = selected and msg(
+            "Wording in the letter: %(words)s", words=_format_clause_text(selected, builder.reader)
         )
         yield builder.build_question(
             f"{row}.clause", QuestionKind.one, msg("Action requested"), options=catalogue, hint=hint
@@ -383,10 +388,10 @@ def _build_demands_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup
         yield from builder.texts(
             f"{row}.text",
             msg("Your own wording"),
-            optional=chosen is not None,
+            optional=selected is not None,
             kind=QuestionKind.text,
             needed=False,
-            aside=chosen is not None,
+            aside=selected is not None,
         )
 
     yield from builder.rows("demands", demand, msg("Demand %(n)s"))

@@ -63,7 +63,7 @@ class SavedStep:
 
 @dataclass(frozen=True)
 class WizardState:
-    """The state of a campaign's brief wizard: saved steps, campaign data and validation errors.
+    """The state of a campaign's brief wizard: saved steps, campaign data (``known``) and errors (``lacks``).
 
     ``version`` increases whenever any step is saved, so that a letter is composed only from answers that the
     user has seen.

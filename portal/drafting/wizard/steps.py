@@ -108,9 +108,11 @@ class WizardContext:
 def get_brief_languages(parts: WizardAnswers) -> tuple[str, ...]:
     """Return the chosen languages (by default all), with the addressee's language first."""
     selected = parts.get(WizardStep.tone, {}).get("languages") or ()
-    chosen = [language for language in dict.fromkeys(selected) if LANGUAGE.fullmatch(language)] or LANGUAGES
-    reads = (parts.get(WizardStep.addressee, {}).get("addressee") or {}).get("language")
-    return tuple(sorted(chosen, key=lambda language: language != reads))
+    languages = [
+        language for language in dict.fromkeys(selected) if LANGUAGE.fullmatch(language)
+    ] or LANGUAGES
+    addressee_language = (parts.get(WizardStep.addressee, {}).get("addressee") or {}).get("language")
+    return tuple(sorted(languages, key=lambda language: language != addressee_language))
 
 
 def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple[str, ...]) -> dict[str, Any]:
@@ -128,7 +130,7 @@ def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple
             },
         }
     demands = list(DEFAULT_DEMANDS)
-    if "uk" in known.jurisdictions:  # UK law reaches only training that took place there.
+    if "uk" in known.jurisdictions:  # UK law covers only training that took place there.
         demands.insert(-1, "uk-training-location")
     defaults: dict[WizardStep, dict[str, Any]] = {
         WizardStep.addressee: {
@@ -191,10 +193,10 @@ def find_step_errors(parts: WizardAnswers, known: WizardContext) -> dict[WizardS
 
 def get_step_for_error(problem: FieldError) -> WizardStep | None:
     """Return the step in which to fix an error, or None if it concerns the letter as a whole."""
-    first = str(problem.where).partition(".")[0].partition("[")[0]
-    if first == "title":  # The addressee step shows the campaign's details.
+    root_key = str(problem.where).partition(".")[0].partition("[")[0]
+    if root_key == "title":  # The addressee step shows the campaign's details.
         return WizardStep.addressee
-    return next((step for step, keys in STEP_FIELDS.items() if first in keys), None)
+    return next((step for step, keys in STEP_FIELDS.items() if root_key in keys), None)
 
 
 def split_brief(brief: Mapping[str, Any], known: WizardContext) -> dict[WizardStep, dict[str, Any]]:
@@ -232,8 +234,8 @@ def preserve_other_languages(new: Any, old: Any, asked: tuple[str, ...]) -> Any:
             **{key: item for key, item in retained.items() if key not in new},
         }
     if isinstance(new, list) and isinstance(old, list):
-        olds = [*old, *([None] * len(new))]
-        return [preserve_other_languages(item, olds[n], asked) for n, item in enumerate(new)]
+        old_items = [*old, *([None] * len(new))]
+        return [preserve_other_languages(item, old_items[n], asked) for n, item in enumerate(new)]
     return new
 
 

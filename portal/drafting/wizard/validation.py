@@ -74,20 +74,20 @@ def _find_composition_errors(
     if not steps or not _compose(replace(trial, **answers), clauses, on):
         return errors  # The usual case needs only one composition.
     # Errors in the placeholder letter come from the library. The law step reports them once it is answered.
-    earlier = [] if WizardStep.law in steps else _compose(trial, clauses, on)
+    baseline = [] if WizardStep.law in steps else _compose(trial, clauses, on)
     for step in steps:
         if step is WizardStep.demands and WizardStep.law not in steps:
             trial = replace(trial, jurisdictions=JURISDICTIONS)  # Any law may yet be chosen.
-            earlier = _compose(trial, clauses, on)
+            baseline = _compose(trial, clauses, on)
         candidate = replace(trial, **{name: getattr(brief, name) for name in _COMPOSED_FIELDS[step]})
         problems = _compose(candidate, clauses, on)
-        added = [
-            _locate_error(problem, step, brief, clauses) for problem in problems if problem not in earlier
+        new_errors = [
+            _locate_error(problem, step, brief, clauses) for problem in problems if problem not in baseline
         ]
-        if added:
-            errors[step] = tuple(added)
-        if not added or step is WizardStep.law:
-            trial, earlier = candidate, problems
+        if new_errors:
+            errors[step] = tuple(new_errors)
+        if not new_errors or step is WizardStep.law:
+            trial, baseline = candidate, problems
     return errors
 
 

@@ -213,8 +213,10 @@ def several(campaign_id: str) -> ResponseReturnValue:
     rows, added = _build_rows(act, campaign_id), list[int]()
     submitted = form.validate_on_submit()
     if submitted:
-        chosen = [row for row in rows if row.form.has_file or (row.described is None and row.form.has_input)]
-        numbers = {id(row): row.add(act, campaign_id) for row in chosen}
+        filled_rows = [
+            row for row in rows if row.form.has_file or (row.described is None and row.form.has_input)
+        ]
+        numbers = {id(row): row.add(act, campaign_id) for row in filled_rows}
         added = [number for number in numbers.values() if number is not None]
         rows = [row for row in rows if numbers.get(id(row)) is None]
         if added and not any(row.described or row.has_errors for row in rows):
