@@ -98,9 +98,7 @@ def build_takedown_notice(
     rejections = [
         (exhibit.id, _get_rejection_reason(act, line, matches[line], not_owned)) for exhibit, line in lines
     ]
-    if problems := [
-        FieldError(exhibit_id, reason) for exhibit_id, reason in rejections if reason is not None
-    ]:
+    if problems := [FieldError(where, reason) for where, reason in rejections if reason is not None]:
         raise ValidationError(problems)
     member = members.load_members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]

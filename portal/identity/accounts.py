@@ -107,7 +107,7 @@ def reset_second_factors(session: Session, act: Actor, *, person_id: str) -> Non
 def request_email_change(session: Session, act: Actor, *, email: str) -> None:
     """Send a confirmation link to the new address *email* and notify the current address.
 
-    If another account uses *email*, only that mailbox is told, which prevents account enumeration. Raises
+    If another account uses *email*, only that mailbox is notified, which prevents account enumeration. Raises
     `ValidationError` for an invalid or unchanged address and `RateLimitExceeded` after too many requests.
     """
     person = db.lock_row(session, Person, current_person(act))

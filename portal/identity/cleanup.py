@@ -15,14 +15,14 @@ from portal.identity.people import activity
 
 def has_expired_identity_data(session: Session, act: Actor, *, sessions_kept: timedelta) -> bool:
     """Return whether any rows may be due for purging. Cheap enough for an idle worker to call."""
-    oldest = (
+    retentions = (
         (SignInSession.last_seen_at, sessions_kept),
         (AccountEvent.at, activity.UNKNOWN_ACCOUNT_RETENTION),
         (Throttle.window_start, rate_limits.MAX_WINDOW + timedelta(hours=1)),
     )
     return any(
         session.scalar(sa.select(column).where(column < act.at - retention).limit(1)) is not None
-        for column, retention in oldest
+        for column, retention in retentions
     )
 
 

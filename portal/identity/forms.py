@@ -21,7 +21,7 @@ _CODE_INPUT_ATTRS = {"autocomplete": "one-time-code", "inputmode": "numeric"}
 
 
 class SignInForm(Form):
-    """Sign-in with an email address and password."""
+    """Sign-in with an email address and password. ``kept`` holds a form to resubmit afterwards."""
 
     email = StringField(
         _l("Email address"),

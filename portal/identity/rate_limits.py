@@ -187,8 +187,8 @@ def _get_remaining_delay(row: Throttle, limit: RateLimit, at: datetime) -> timed
     return row.until - at
 
 
-def _rate_limit_error(left: timedelta) -> RateLimitExceeded:
-    seconds = max(1, -(-left // timedelta(seconds=1)))
+def _rate_limit_error(delay: timedelta) -> RateLimitExceeded:
+    seconds = max(1, -(-delay // timedelta(seconds=1)))
     return RateLimitExceeded(
         msg_plural(
             "Too many attempts. Try again in %(n)s second.",
@@ -203,8 +203,8 @@ def check_rate_limits(session: Session, act: Actor, *, limits: Iterable[RateLimi
     """Raise `RateLimitExceeded` if any limit imposes a delay. Does not count an attempt."""
     for limit in limits:
         row = session.get(Throttle, limit.key)
-        if row is not None and (left := _get_remaining_delay(row, limit, act.at)) is not None:
-            raise _rate_limit_error(left)
+        if row is not None and (delay := _get_remaining_delay(row, limit, act.at)) is not None:
+            raise _rate_limit_error(delay)
 
 
 def count_attempt(session: Session, act: Actor, *, limits: Iterable[RateLimit]) -> None:
@@ -214,8 +214,8 @@ def count_attempt(session: Session, act: Actor, *, limits: Iterable[RateLimit]) 
         if row is None:
             row = Throttle(key=limit.key, window_start=act.at, count=0, until=None)
             session.add(row)
-        if (left := _get_remaining_delay(row, limit, act.at)) is not None:
-            raise _rate_limit_error(left)
+        if (delay := _get_remaining_delay(row, limit, act.at)) is not None:
+            raise _rate_limit_error(delay)
         # A window that starts in the future means that the clock was set back.
         if not timedelta() <= act.at - row.window_start <= limit.window:
             row.window_start, row.count = act.at, 0

@@ -356,9 +356,9 @@ def revoke_sessions_of_seat(
     Given the holder's *person_id*, also revoke their sessions with no selected seat, which use their only
     seat implicitly.
     """
-    chosen = SignInSession.seat_id == seat_id
-    unchosen = sa.and_(SignInSession.person_id == person_id, SignInSession.seat_id.is_(None))
-    return revoke_matching_sessions(session, act, sa.or_(chosen, unchosen) if person_id else chosen)
+    uses_seat = SignInSession.seat_id == seat_id
+    has_no_seat = sa.and_(SignInSession.person_id == person_id, SignInSession.seat_id.is_(None))
+    return revoke_matching_sessions(session, act, sa.or_(uses_seat, has_no_seat) if person_id else uses_seat)
 
 
 def set_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> SessionGrant:

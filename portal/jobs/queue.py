@@ -274,7 +274,7 @@ def get_retry_delay(attempts: int) -> timedelta:
 
 @dataclass(frozen=True)
 class Backlog:
-    """Queue metrics: the number of due items, the age of the oldest, and the number that failed."""
+    """Queue metrics: the number of due items, the age of the oldest, and the number of dead jobs."""
 
     waiting: int
     oldest: timedelta
@@ -284,9 +284,9 @@ class Backlog:
 def get_job_backlog(session: Session, act: Actor) -> Backlog:
     """Return the queue's backlog at the actor's time. Jobs scheduled for later are not counted."""
     due = sa.select(sa.func.count(), sa.func.min(Job.run_at)).where(_is_due(act.at))
-    waiting, first = session.execute(due).one()
+    waiting, oldest_run_at = session.execute(due).one()
     dead = session.scalar(sa.select(sa.func.count()).where(Job.state == JobState.dead)) or 0
-    return Backlog(waiting, act.at - first if first else timedelta(0), dead)
+    return Backlog(waiting, act.at - oldest_run_at if oldest_run_at else timedelta(0), dead)
 
 
 def count_dead_jobs(session: Session, act: Actor) -> Mapping[str, int]:

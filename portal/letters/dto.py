@@ -92,8 +92,8 @@ class IssueView:
     @property
     def supplements(self) -> str | None:
         """For a sealed supplement, the reference of the letter that it supplements."""
-        first = self.editions[0].projection.get("supplements") if self.editions else None
-        return first["reference"] if first else None
+        original = self.editions[0].projection.get("supplements") if self.editions else None
+        return original["reference"] if original else None
 
 
 @dataclass(frozen=True)

@@ -60,7 +60,7 @@ def _publish_if_due(session: Session, act: Actor, *, issue_id: str) -> None:
     db.lock_row(session, Issue, issue_id)
     until = service.get_embargo_end(session, issue_id)
     if until is not None and until <= act.at:
-        service.publish_issue(session, act, issue_id=issue_id, confirmed=True)  # When the embargo was set.
+        service.publish_issue(session, act, issue_id=issue_id, confirmed=True)  # Confirmed in set_embargo.
 
 
 def _lock_unpublished_issue(session: Session, issue_id: str) -> Issue:

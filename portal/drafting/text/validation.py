@@ -140,10 +140,8 @@ def _find_id_errors(sections: Sequence[Section], language: str) -> Iterator[Fiel
             )
         if uses[section.id] > 1:
             yield FieldError(where, msg("Two sections have the same ID."))
-        block_ids = [block.id for block in section.blocks]
-        if len(set(block_ids)) != len(block_ids) or not all(
-            IDENTIFIER.fullmatch(block_id) for block_id in block_ids
-        ):
+        ids = [block.id for block in section.blocks]
+        if len(set(ids)) != len(ids) or not all(IDENTIFIER.fullmatch(block_id) for block_id in ids):
             yield FieldError(where, msg("A paragraph in this section has a duplicate or invalid ID."))
 
 

@@ -307,7 +307,7 @@ def _build_law_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     arguments = sorted(
         {*rebutted, *(builder.part.get("frames") or ())}
     )  # Keep inapplicable ones, to deselect.
-    optional_clauses = [
+    optional = [
         clause
         for clause in applicable
         if clause.optional
@@ -351,9 +351,7 @@ def _build_law_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 QuestionKind.many,
                 msg("Optional clauses"),
                 optional=True,
-                options=tuple(
-                    (clause.id, _label_clause(clause, builder.reader)) for clause in optional_clauses
-                ),
+                options=tuple((clause.id, _label_clause(clause, builder.reader)) for clause in optional),
             ),
         ),
     )

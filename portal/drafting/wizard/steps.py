@@ -108,11 +108,9 @@ class WizardContext:
 def get_brief_languages(parts: WizardAnswers) -> tuple[str, ...]:
     """Return the chosen languages (by default all), with the addressee's language first."""
     selected = parts.get(WizardStep.tone, {}).get("languages") or ()
-    languages = [
-        language for language in dict.fromkeys(selected) if LANGUAGE.fullmatch(language)
-    ] or LANGUAGES
+    codes = [language for language in dict.fromkeys(selected) if LANGUAGE.fullmatch(language)] or LANGUAGES
     addressee_language = (parts.get(WizardStep.addressee, {}).get("addressee") or {}).get("language")
-    return tuple(sorted(languages, key=lambda language: language != addressee_language))
+    return tuple(sorted(codes, key=lambda language: language != addressee_language))
 
 
 def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple[str, ...]) -> dict[str, Any]:

@@ -128,8 +128,8 @@ def _send_reset_link(session: Session, act: Actor, *, request_token: str) -> Non
 
 def _is_email_limit_reached(session: Session, act: Actor, person_id: str) -> bool:
     query = sa.select(sa.func.count()).select_from(Challenge)
-    within = (Challenge.person_id == person_id, Challenge.created_at > act.at - timedelta(hours=1))
-    return (session.scalar(query.where(Challenge.kind == RESET_CHALLENGE, *within)) or 0) >= MAX_RESET_EMAILS
+    recent = (Challenge.person_id == person_id, Challenge.created_at > act.at - timedelta(hours=1))
+    return (session.scalar(query.where(Challenge.kind == RESET_CHALLENGE, *recent)) or 0) >= MAX_RESET_EMAILS
 
 
 def _invalid_link_error() -> NotFound:
@@ -183,6 +183,6 @@ def reset_password(act: Actor, *, token: str, new: str) -> None:
     db.run(store, act)
 
 
-def _is_current_password(view: ResetView, new: str) -> bool:
+def _is_current_password(view: ResetView, password: str) -> bool:
     current_hash = db.fetch(lambda session: session.get_one(Person, view.person_id).password_hash)
-    return passwords.verify_password(current_hash, new)
+    return passwords.verify_password(current_hash, password)

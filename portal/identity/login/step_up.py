@@ -52,11 +52,11 @@ _ALWAYS_PROMPTED: Final = frozenset(
 def get_sign_in_proof(
     session: Session, act: Actor, *, token: str, permission: Permission, about: str
 ) -> StepUpProof | None:
-    """Return a proof that rests on a recent sign-in, or None. The caller must check the assurance level."""
+    """Return a proof based on a recent sign-in, or None. The caller must check the assurance level."""
     view = None if permission in _ALWAYS_PROMPTED else load_session(session, token, act.at, touch=False)
     if view is None:
         return None
-    # A new emailed code renews a code session, and is the only way it has of stepping up.
+    # A new emailed code renews a code session, and is its only means of step-up authentication.
     signed_in_at = view.factors[-1].at if get_code_request_id(view.factors) else view.created_at
     if act.at - signed_in_at > SIGN_IN_GRACE:
         return None
@@ -106,24 +106,24 @@ def create_step_up_options(
 
 
 def _get_proof_from_sign_in(
-    session: Session, view: SessionView, act: Actor, about: str
+    session: Session, view: SessionView, act: Actor, binding: str
 ) -> StepUpProof | None:
     """Return a recent sign-in as the proof for changing factors, or None if it does not qualify.
 
     A user who has just signed in is not prompted again if they have no second factor yet or used a recovery
     code.
     """
-    if about != get_factor_change_binding(view.person_id):
+    if binding != get_factor_change_binding(view.person_id):
         return None
     is_first_factor = not enrolled_factors(session, view.person_id).has_second_factor
-    fresh = [
+    recent = [
         factor
         for factor in view.factors
         if act.at - factor.at <= STEP_UP_MAX_AGE and (is_first_factor or factor.kind is FactorKind.recovery)
     ]
     return (
-        StepUpProof(Permission.factor_change, about, min(factor.at for factor in fresh), tuple(fresh))
-        if fresh
+        StepUpProof(Permission.factor_change, binding, min(factor.at for factor in recent), tuple(recent))
+        if recent
         else None
     )
 
@@ -164,7 +164,7 @@ def _select_proofs(
 def perform_step_up(
     token: str, permission: Permission, about: str, answer: SubmittedCredentials, act: Actor
 ) -> tuple[StepUpProof, SessionGrant]:
-    """Verify *answer* for one action on *about*. Return the proof and the session with its rotated token.
+    """Verify the credentials *answer* for one action on *about*. Return the proof and the rotated session.
 
     Runs its own transactions. Raises `ValidationError` for a wrong answer and `RateLimitExceeded` after too
     many attempts.
@@ -191,7 +191,7 @@ def perform_step_up(
 
 
 def _verify_answer(
-    token: str, permission: Permission, about: str, answer: SubmittedCredentials, act: Actor
+    token: str, permission: Permission, about: str, credentials: SubmittedCredentials, act: Actor
 ) -> tuple[SessionView, Factor]:
     """Return the session and the verified factor.
 
@@ -203,13 +203,13 @@ def _verify_answer(
     accepts_password = FactorKind.password in db.read(
         get_step_up_factors, act, token=token, permission=permission
     )
-    if answer.passkey or answer.code:
+    if credentials.passkey or credentials.code:
         purpose = get_step_up_purpose(view, permission, about)
         recovery = permission is Permission.factor_change
         try:
-            return view, verify_second_factor(act, answer, purpose=purpose, recovery=recovery)
+            return view, verify_second_factor(act, credentials, purpose=purpose, recovery=recovery)
         except ValidationError:
-            if not (answer.password and accepts_password):
+            if not (credentials.password and accepts_password):
                 raise
     if not accepts_password:
         raise ValidationError(
@@ -220,4 +220,4 @@ def _verify_answer(
                 )
             ]
         )
-    return check_own_password(token, answer.password, act), Factor(FactorKind.password, act.at)
+    return check_own_password(token, credentials.password, act), Factor(FactorKind.password, act.at)

@@ -54,14 +54,14 @@ def list_demo_codes(session: Session, act: Actor) -> tuple[DemoCode, ...]:
     rows = session.execute(
         sa.select(Person, Totp).join(Totp, Totp.person_id == Person.id).order_by(Person.id)
     )
-    now = totp.get_time_step(act.at)
+    current_step = totp.get_time_step(act.at)
     codes = []
     for person, app in rows:
         secret = _derive_secret(person.id)
         if decrypt_totp_secret(app) != secret:
             continue
-        step = max(now, app.last_step + 1)
-        code = totp.generate_code(secret, step) if step <= now + totp.DRIFT else None
+        step = max(current_step, app.last_step + 1)
+        code = totp.generate_code(secret, step) if step <= current_step + totp.DRIFT else None
         codes.append(DemoCode(person.name, person.email, code))
     return tuple(codes)
 

@@ -2,7 +2,7 @@
 
 This is the only module that imports the webauthn library, and it does so lazily because the import is slow.
 Passkeys are discoverable credentials (resident keys) and require user verification on the device, so a
-passkey counts as two factors.
+passkey counts as two factors. Throughout, *at* is the relying party and *answer* the browser's JSON response.
 """
 
 from __future__ import annotations
@@ -264,11 +264,11 @@ def verify_assertion(
     return VerifiedAssertion(verified.new_sign_count, verified.credential_backed_up)
 
 
-def _parse_response(answer: str) -> dict[str, Any]:
-    if len(answer) > MAX_RESPONSE_LENGTH:
+def _parse_response(response_json: str) -> dict[str, Any]:
+    if len(response_json) > MAX_RESPONSE_LENGTH:
         raise PasskeyError("the response is too long")
     try:
-        credential = parse_json(answer)
+        credential = parse_json(response_json)
     except ValueError as error:
         raise PasskeyError("the response is not JSON") from error
     if not isinstance(credential, dict):

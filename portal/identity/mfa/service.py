@@ -162,7 +162,10 @@ def list_passkey_descriptors(session: Session, person_id: str) -> list[passkeys.
 def notify_factor_event(
     session: Session, act: Actor, *, person_id: str, what: str, name: str = "", left: int = 0
 ) -> None:
-    """Email the person about an event involving their factors (``templates/mail/identity/factor.txt``)."""
+    """Email the person about an event involving their factors (``templates/mail/identity/factor.txt``).
+
+    *what* is the event, *name* the passkey's name and *left* the number of unused recovery codes.
+    """
     person = session.get_one(Person, person_id)
     outbox.enqueue_message(
         session,
@@ -271,17 +274,17 @@ def remove_app(session: Session, act: Actor, *, session_id: str, needed: bool) -
     row = session.get(Totp, person_id)
     if row is None:
         raise NotFound
-    _check_factor_removable(enrolled_factors(session, person_id), needed=needed)
+    _check_factor_removable(enrolled_factors(session, person_id), mfa_required=needed)
     session.delete(row)
     _finish_factor_removal(session, act, person_id, session_id, kind="totp", subject=new_id())
     notify_factor_event(session, act, person_id=person_id, what="app_removed")
 
 
-def _check_factor_removable(factors: EnrolledFactors, *, needed: bool) -> None:
+def _check_factor_removable(factors: EnrolledFactors, *, mfa_required: bool) -> None:
     """Raise `Conflict` if a second factor is required and only one is left."""
     if len(factors.passkeys) + (factors.app_since is not None) > 1:
         return
-    if needed:
+    if mfa_required:
         raise Conflict(
             msg(
                 "Two-step verification is required for your account. Add another passkey or an "
@@ -391,7 +394,7 @@ def add_passkey(
     """Store a newly registered passkey and the *recovery* codes that were shown with it.
 
     The session identified by *token* gains the new factor and gets a new token. Raises `ValidationError` if
-    *answer* does not match a challenge of this session, or `StepUpRequiredError`.
+    the browser's response *answer* does not match a challenge of this session, or `StepUpRequiredError`.
     """
     person_id, relying_party = _require_factor_change(act), get_relying_party()
     rejection = ValidationError(
@@ -466,7 +469,7 @@ def remove_passkey(session: Session, act: Actor, *, passkey_id: str, session_id:
     person_id = _require_factor_change(act)
     db.lock_row(session, Person, person_id)
     row = _lock_own_passkey(session, person_id, passkey_id)
-    _check_factor_removable(enrolled_factors(session, person_id), needed=needed)
+    _check_factor_removable(enrolled_factors(session, person_id), mfa_required=needed)
     row.revoked_at = act.at
     _finish_factor_removal(session, act, person_id, session_id, kind="passkey", subject=row.id)
     notify_factor_event(session, act, person_id=person_id, what="passkey_removed", name=row.name)

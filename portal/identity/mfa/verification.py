@@ -132,9 +132,9 @@ def _use_recovery_code(session: Session, act: Actor, *, person_id: str, code: st
     ).first()
     if used_hash is None:
         raise _wrong_code_error()
-    left = mfa.enrolled_factors(session, person_id).recovery_left
-    log.append(session, act, "identity:recovery:used", new_id(), {"left": left})
-    mfa.notify_factor_event(session, act, person_id=person_id, what="code_used", left=left)
+    remaining = mfa.enrolled_factors(session, person_id).recovery_left
+    log.append(session, act, "identity:recovery:used", new_id(), {"left": remaining})
+    mfa.notify_factor_event(session, act, person_id=person_id, what="code_used", left=remaining)
     return Factor(FactorKind.recovery, act.at)
 
 
@@ -178,18 +178,18 @@ def check_passkey(act: Actor, answer: str, *, purpose: AuthPurpose) -> tuple[str
     `ValidationError`.
     """
     try:
-        claim = passkeys.parse_unverified_response(answer)
-        challenge = db.run(_consume_passkey_challenge, act, challenge=claim.challenge)
+        response = passkeys.parse_unverified_response(answer)
+        challenge = db.run(_consume_passkey_challenge, act, challenge=response.challenge)
         if (
             challenge is not None
             and challenge.person_id == purpose.person_id
             and challenge.session_id == purpose.session_id
-            and passkeys.is_challenge_for(claim.challenge, purpose.name, purpose.about)
+            and passkeys.is_challenge_for(response.challenge, purpose.name, purpose.about)
         ):
-            return db.run(_use_passkey, act, claim=claim, answer=answer, person_id=purpose.person_id)
+            return db.run(_use_passkey, act, response=response, answer=answer, person_id=purpose.person_id)
     except passkeys.PasskeyError as error:
         if isinstance(error, passkeys.SignCountError):
-            db.run(_warn_of_cloned_passkey, act, credential_id=claim.credential_id)
+            db.run(_warn_of_cloned_passkey, act, credential_id=response.credential_id)
     raise ValidationError(
         [FieldError("passkey", msg("The passkey could not be verified. Try again or use another method."))]
     )
@@ -211,22 +211,22 @@ def _consume_passkey_challenge(
 
 
 def _use_passkey(
-    session: Session, act: Actor, *, claim: passkeys.UnverifiedResponse, answer: str, person_id: str | None
+    session: Session, act: Actor, *, response: passkeys.UnverifiedResponse, answer: str, person_id: str | None
 ) -> tuple[str, Factor]:
     query = sa.select(Passkey).where(
-        Passkey.credential_id == claim.credential_id, Passkey.revoked_at.is_(None)
+        Passkey.credential_id == response.credential_id, Passkey.revoked_at.is_(None)
     )
     row = session.scalars(query.with_for_update().execution_options(populate_existing=True)).first()
     relying_party = mfa.get_relying_party()
     if row is None or relying_party is None or (person_id is not None and row.person_id != person_id):
         raise passkeys.PasskeyError("unknown passkey")
     # If the passkey alone identifies the user, the user handle is required (WebAuthn §7.2, step 6).
-    if claim.user_handle != row.user_handle and (claim.user_handle is not None or person_id is None):
+    if response.user_handle != row.user_handle and (response.user_handle is not None or person_id is None):
         raise passkeys.PasskeyError("the user handle does not match")
     if session.get_one(Person, row.person_id).disabled_at is not None:
         raise passkeys.PasskeyError("the person is disabled")
     assertion = passkeys.verify_assertion(
-        relying_party, claim.challenge, answer, public_key=row.public_key, sign_count=row.sign_count
+        relying_party, response.challenge, answer, public_key=row.public_key, sign_count=row.sign_count
     )
     row.sign_count, row.backed_up, row.last_used_at = assertion.sign_count, assertion.backed_up, act.at
     session.flush()

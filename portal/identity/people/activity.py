@@ -172,8 +172,8 @@ def purge_account_events(session: Session, act: Actor, *, kept: timedelta) -> in
 
     Failed sign-ins for unknown addresses are deleted after a day and are not counted.
     """
-    addresses = sa.select(Person.email)
-    account_hashes = {hash_attempted_email(email) for email in session.scalars(addresses)}
+    email_query = sa.select(Person.email)
+    account_hashes = {hash_attempted_email(email) for email in session.scalars(email_query)}
     delete_expired = sa.delete(AccountEvent).where(AccountEvent.at < act.at - kept).returning(AccountEvent.id)
     deleted = len(session.scalars(delete_expired).all())
     attempted = sa.select(AccountEvent.subject).where(

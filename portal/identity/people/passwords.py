@@ -102,13 +102,13 @@ def _has_enough_unpredictable_chars(text: str, context: Iterable[str]) -> bool:
         word for entry in context for word in re.split(r"[\W_]+", entry.casefold()) if len(word) >= 3
     }
     words = sorted(COMMON | personal_words, key=len, reverse=True)
-    plain, spelled = (
+    plain, leet_decoded = (
         re.sub(r"[\W_]+", "", variant) for variant in (text.casefold(), text.casefold().translate(_LEET))
     )
     return (
         min(
             _count_unpredictable_chars(_strip_words(plain, words)),
-            _count_unpredictable_chars(_strip_words(spelled, [word.translate(_LEET) for word in words])),
+            _count_unpredictable_chars(_strip_words(leet_decoded, [word.translate(_LEET) for word in words])),
         )
         >= 6
     )

@@ -177,11 +177,11 @@ def _read_header(id_token: str, algorithms: Sequence[str]) -> Mapping[str, Any]:
     return header
 
 
-def _find_signing_key(header: Mapping[str, Any], keys: KeySetLoader) -> dict[str, Any]:
+def _find_signing_key(header: Mapping[str, Any], load_keys: KeySetLoader) -> dict[str, Any]:
     """Return the one key that matches the header. Refetch the key set once if none does."""
     kid = header.get("kid")
     for refresh in (False, True):
-        candidates = filter_usable_keys(keys(refresh), header["alg"], kid)
+        candidates = filter_usable_keys(load_keys(refresh), header["alg"], kid)
         if len(candidates) > 1:
             raise OidcError("two-keys")
         if candidates:
@@ -203,8 +203,8 @@ _NUMERIC_CLAIMS: Final = ("exp", "iat", "nbf", "auth_time")
 
 def _check_claim_types(claims: Mapping[str, Any]) -> None:
     """Check the JSON type of each claim, because comparisons between types are unreliable."""
-    texts = all(isinstance(claims[claim], str) for claim in _STRING_CLAIMS if claim in claims)
-    numbers = all(
+    strings_valid = all(isinstance(claims[claim], str) for claim in _STRING_CLAIMS if claim in claims)
+    numbers_valid = all(
         isinstance(claims[claim], int | float)
         and not isinstance(claims[claim], bool)
         and math.isfinite(claims[claim])
@@ -212,12 +212,12 @@ def _check_claim_types(claims: Mapping[str, Any]) -> None:
         for claim in _NUMERIC_CLAIMS
         if claim in claims
     )
-    if not texts or not numbers:
+    if not strings_valid or not numbers_valid:
         raise OidcError("malformed")
 
 
 def _check_claims(
-    claims: Mapping[str, Any], header: Mapping[str, Any], client: OidcClient, nonce: str, at: int
+    claims: Mapping[str, Any], header: Mapping[str, Any], client: OidcClient, nonce: str, now: int
 ) -> None:
     """Run Authlib's checks: Core §3.1.3.7 steps 2, 4, 5, 9, 10 and 11, and RFC 7519 §4.1.5."""
     token = CodeIDToken(
@@ -230,7 +230,7 @@ def _check_claims(
         params={"client_id": client.client_id, "nonce": nonce},
     )
     try:
-        token.validate(now=at, leeway=LEEWAY)
+        token.validate(now=now, leeway=LEEWAY)
     except ExpiredTokenError as error:
         raise OidcError("exp") from error
     except JoseError as error:

@@ -237,7 +237,7 @@ def fetch_json(
 
 
 def sanitize_provider_text(text: object, most: int = 200) -> str:
-    """Truncate a provider's text and remove control characters, for display."""
+    """Truncate a provider's text to *most* characters and remove control characters, for display."""
     return "".join(char for char in text if char.isprintable())[:most] if isinstance(text, str) else ""
 
 
@@ -275,7 +275,10 @@ def _fetch_cached(url: str, reach: EgressPolicy, max_age: float) -> dict[str, An
 def discover_provider(
     issuer: str, reach: EgressPolicy, *, afresh: bool = False
 ) -> tuple[ProviderMetadata | None, tuple[LazyMessage, ...]]:
-    """Return a provider's metadata and its validation errors. Raises `OidcError` if the fetch fails."""
+    """Return a provider's metadata and its validation errors. *afresh* bypasses the cache.
+
+    Raises `OidcError` if the fetch fails.
+    """
     document = _fetch_cached(get_discovery_url(issuer), reach, 0 if afresh else CACHE_SECONDS)
     return read_metadata(document, issuer, loopback=reach.loopback)
 
@@ -295,7 +298,7 @@ KeySetLoader = Callable[[bool], Mapping[str, Any]]
 def make_key_loader(metadata: ProviderMetadata, reach: EgressPolicy) -> KeySetLoader:
     """Return a cached loader for the provider's keys, which can refetch them if a token's key is unknown."""
 
-    def keys(refresh: bool) -> Mapping[str, Any]:
+    def load_keys(refresh: bool) -> Mapping[str, Any]:
         return _fetch_cached(metadata.jwks_uri, reach, MIN_REFETCH_SECONDS if refresh else CACHE_SECONDS)
 
-    return keys
+    return load_keys

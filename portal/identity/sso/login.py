@@ -71,9 +71,10 @@ class SsoRegistry(Protocol):
 
 @dataclass(frozen=True)
 class SsoResult:
-    """The result of an OIDC callback. ``entered`` is None if a signed-in user linked an account.
+    """The result of an OIDC callback. ``entered`` is the session, or None if an account was only linked.
 
-    ``again`` is True if the user reauthenticated an existing session.
+    ``again`` is True if the user reauthenticated an existing session, and ``accepted`` if they accepted an
+    invitation.
     """
 
     entered: SessionGrant | None
@@ -251,9 +252,9 @@ def complete_sso_flow(
     id_token, access_token = sso_client.exchange_code(
         metadata, client, setup.reach, code=response.code, verifier=flow["verifier"]
     )
-    keys = discovery.make_key_loader(metadata, setup.reach)
+    load_keys = discovery.make_key_loader(metadata, setup.reach)
     token_claims = sso_client.verify_id_token(
-        id_token, access_token, metadata, client, keys, nonce=flow["nonce"], at=act.at
+        id_token, access_token, metadata, client, load_keys, nonce=flow["nonce"], at=act.at
     )
     claims = sso_client.get_identity_claims(
         token_claims, access_token, metadata, setup.reach, needs_email=flow["purpose"] == "invitation"
@@ -300,7 +301,7 @@ def _dispatch_callback(
     registry: SsoRegistry,
 ) -> SsoResult:
     # Lock the provider, so that disabling it concurrently cannot leave a new session behind.
-    row = providers.get_enabled_provider(session, provider_id, lock=True)
+    provider = providers.get_enabled_provider(session, provider_id, lock=True)
     link = session.scalars(
         sa.select(OidcIdentity)
         .where(OidcIdentity.issuer == claims.issuer, OidcIdentity.subject == claims.subject)
@@ -308,7 +309,7 @@ def _dispatch_callback(
     ).first()
     if link is not None and link.provider_id != provider_id:
         raise OidcError("other-provider")
-    context = _CallbackContext(row, link, claims, registry)
+    context = _CallbackContext(provider, link, claims, registry)
     next_page = flow.get("next") or ""
     if flow["purpose"] == "link":
         _link_signed_in(session, act, context, flow["person"])
@@ -342,8 +343,8 @@ def _reauthenticate(
     return grant
 
 
-def _build_oidc_factor(act: Actor, row: OidcProvider, link: OidcIdentity) -> Factor:
-    detail = {"issuer": link.issuer, "subject": link.subject, "provider": row.id}
+def _build_oidc_factor(act: Actor, provider: OidcProvider, link: OidcIdentity) -> Factor:
+    detail = {"issuer": link.issuer, "subject": link.subject, "provider": provider.id}
     return Factor(FactorKind.oidc, act.at, detail)
 
 
@@ -354,22 +355,22 @@ def _open_sso_session(
     person = session.get_one(Person, link.person_id)
     if person.disabled_at is not None:
         raise OidcError("person-disabled")
-    row = context.provider
-    seat_id = context.registry.seats(session, person.id).get(row.member_id)
+    provider = context.provider
+    seat_id = context.registry.seats(session, person.id).get(provider.member_id)
     if seat_id is None:
         raise OidcError("no-seat")
     link.last_used_at = act.at
-    factors = [_build_oidc_factor(act, row, link)]
+    factors = [_build_oidc_factor(act, provider, link)]
     return open_session(session, act, person_id=person.id, factors=factors, seat_id=seat_id)
 
 
 def _create_link(
-    session: Session, act: Actor, row: OidcProvider, person: Person, claims: IdentityClaims
+    session: Session, act: Actor, provider: OidcProvider, person: Person, claims: IdentityClaims
 ) -> OidcIdentity:
     """Link the provider's subject to *person* and notify them by email."""
     link = OidcIdentity(
         id=new_id(),
-        provider_id=row.id,
+        provider_id=provider.id,
         issuer=claims.issuer,
         subject=claims.subject,
         person_id=person.id,
@@ -379,33 +380,33 @@ def _create_link(
     session.add(link)
     session.flush()
     log.append(
-        session, replace(act, person_id=person.id), "identity:link:made", link.id, {"provider": row.id}
+        session, replace(act, person_id=person.id), "identity:link:made", link.id, {"provider": provider.id}
     )
-    providers.notify_link_event(session, act, person, "linked", row, link.id)
+    providers.notify_link_event(session, act, person, "linked", provider, link.id)
     return link
 
 
 def _link_signed_in(session: Session, act: Actor, context: _CallbackContext, person_id: str | None) -> None:
-    row, link, claims = context.provider, context.link, context.claims
+    provider, link, claims = context.provider, context.link, context.claims
     if act.person_id is None or act.person_id != person_id:
         raise OidcError("signed-in-as-other")
     if link is not None:
         if link.person_id != act.person_id:
             raise OidcError("other-person")
         return
-    if row.member_id not in context.registry.seats(session, act.person_id):
+    if provider.member_id not in context.registry.seats(session, act.person_id):
         raise OidcError("no-seat")
     # An email address is optional, but one from another domain indicates a guest account.
-    if claims.email is not None and get_email_domain(claims.email) not in row.domains:
+    if claims.email is not None and get_email_domain(claims.email) not in provider.domains:
         raise OidcError("email-domain")
     existing_link = sa.select(OidcIdentity.id).where(
-        OidcIdentity.provider_id == row.id, OidcIdentity.person_id == act.person_id
+        OidcIdentity.provider_id == provider.id, OidcIdentity.person_id == act.person_id
     )
     if session.scalar(existing_link) is not None:
         raise Conflict(
             msg("You have already linked another account from this company. Unlink that account first.")
         )
-    _create_link(session, act, row, session.get_one(Person, act.person_id), claims)
+    _create_link(session, act, provider, session.get_one(Person, act.person_id), claims)
 
 
 def _accept_invitation(session: Session, act: Actor, context: _CallbackContext, token_hash: str) -> SsoResult:
@@ -413,19 +414,19 @@ def _accept_invitation(session: Session, act: Actor, context: _CallbackContext, 
 
     The provider must return exactly the invited address, marked as verified and in one of its own domains.
     """
-    row, link, claims = context.provider, context.link, context.claims
-    invited = context.registry.invited(session, act, token_hash)
-    if invited is None or invited.member_id != row.member_id:
+    provider, link, claims = context.provider, context.link, context.claims
+    invitation = context.registry.invited(session, act, token_hash)
+    if invitation is None or invitation.member_id != provider.member_id:
         raise OidcError("invitation")
     if claims.email is None or not claims.email_verified:
         raise OidcError("email-unverified")
-    if get_email_domain(claims.email) not in row.domains:
+    if get_email_domain(claims.email) not in provider.domains:
         raise OidcError("email-domain")
-    if not is_same_mailbox(claims.email, invited.email):
+    if not is_same_mailbox(claims.email, invitation.email):
         raise OidcError("email-other")
     if link is None:
-        link = _create_linked_person(session, act, row, invited, claims)
-    elif not is_same_mailbox(session.get_one(Person, link.person_id).email, invited.email):
+        link = _create_linked_person(session, act, provider, invitation, claims)
+    elif not is_same_mailbox(session.get_one(Person, link.person_id).email, invitation.email):
         raise OidcError("other-person")
     if session.get_one(Person, link.person_id).disabled_at is not None:
         raise OidcError("person-disabled")
@@ -434,14 +435,14 @@ def _accept_invitation(session: Session, act: Actor, context: _CallbackContext, 
 
 
 def _create_linked_person(
-    session: Session, act: Actor, row: OidcProvider, invited: SsoInvitation, claims: IdentityClaims
+    session: Session, act: Actor, provider: OidcProvider, invitation: SsoInvitation, claims: IdentityClaims
 ) -> OidcIdentity:
     # Never link by email address: it may have been reassigned since the account was created.
-    person = people.find_person(session, invited.email)
-    if person is not None and invited.has_account:
+    person = people.find_person(session, invitation.email)
+    if person is not None and invitation.has_account:
         raise OidcError("known-address")
-    name = invited.name or claims.name or invited.email.partition("@")[0]
+    name = invitation.name or claims.name or invitation.email.partition("@")[0]
     person = person or people.create_person(
-        session, act, email=invited.email, name=name, language=act.language
+        session, act, email=invitation.email, name=name, language=act.language
     )
-    return _create_link(session, act, row, session.get_one(Person, person.id), claims)
+    return _create_link(session, act, provider, session.get_one(Person, person.id), claims)

@@ -90,7 +90,7 @@ def _to_provider_view(row: OidcProvider) -> ProviderView:
 
 
 def _list_views(session: Session, *conditions: sa.ColumnElement[bool]) -> tuple[ProviderView, ...]:
-    """Return the providers that meet the *conditions*, oldest first."""
+    """Return the providers that match the *conditions*, oldest first."""
     query = sa.select(OidcProvider).where(*conditions).order_by(OidcProvider.id)
     return tuple(map(_to_provider_view, session.scalars(query)))
 
@@ -108,14 +108,14 @@ def _validate_provider(
     if not 0 < len(client_id.strip()) <= 300:
         problems.append(FieldError("client_id", msg("Enter a client ID of up to %(n)s characters.", n=300)))
     keys = [(domain, domain_key(domain)) for domain in domains]
-    for typed, key in keys:
+    for domain_text, key in keys:
         if key is None:
             problems.append(
                 FieldError(
                     "domains",
                     msg(
                         "“%(domain)s” is not a valid email domain. Use the format company.example.",
-                        domain=typed,
+                        domain=domain_text,
                     ),
                 )
             )
@@ -143,7 +143,7 @@ def add_provider(
 ) -> ProviderView:
     """Add an identity provider for a member, or for the association if *member_id* is None.
 
-    *max_age* is ignored for Google, which cannot ask a user whose sign-in is too old to sign in again.
+    *max_age* is ignored for Google, which cannot force a user to reauthenticate.
     Raises `ValidationError` listing all errors, or `Conflict` if the client is already registered.
     """
     require_permission(act, Permission.provider_manage, about=step_up_binding("provider", member_id))

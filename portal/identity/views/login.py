@@ -64,7 +64,7 @@ from portal.web.responses import (
 def start_browser_session(
     entered: identity.SessionGrant, name: str = "", email: str = "", *, keep: Sequence[StoredSession] = ()
 ) -> None:
-    """Sign this browser in to the granted session, and end its other sessions except those to *keep*.
+    """Sign this browser in to the session *entered*, and end its other sessions except those to *keep*.
 
     The cookie is cleared first, which invalidates any CSRF token planted before sign-in.
     """
@@ -238,14 +238,14 @@ def passkey_options() -> ResponseReturnValue:
     purpose_name, act = request.form.get("for", ""), current_actor()
     identity.count_challenge_request(act)
     if purpose_name == "sign-in":
-        text = db.run(identity.create_authentication_options, act, purpose=identity.SIGN_IN)
+        options = db.run(identity.create_authentication_options, act, purpose=identity.SIGN_IN)
     elif purpose_name == "second-step":
-        text = db.run(identity.create_second_step_options, act, token=request.form.get("step", ""))
+        options = db.run(identity.create_second_step_options, act, token=request.form.get("step", ""))
     elif not current_user.is_authenticated:
         raise SignInRequiredError
     else:
-        text = _create_signed_in_options(purpose_name)
-    return Response(text, mimetype="application/json")
+        options = _create_signed_in_options(purpose_name)
+    return Response(options, mimetype="application/json")
 
 
 def _create_signed_in_options(purpose_name: str) -> str:
@@ -258,8 +258,8 @@ def _create_signed_in_options(purpose_name: str) -> str:
     if purpose_name not in set(Permission):
         raise NotFound
     about = request.form.get("about", "")[:80]
-    if typed := request.form.getlist("typed")[:9]:
-        about = step_up_binding_with_input(about, *(request.form.getlist(f"typed-{name}") for name in typed))
+    if names := request.form.getlist("typed")[:9]:
+        about = step_up_binding_with_input(about, *(request.form.getlist(f"typed-{name}") for name in names))
     return db.run(
         identity.create_step_up_options,
         act,
@@ -306,7 +306,7 @@ def offer_to_resubmit(error: CSRFError) -> ResponseReturnValue:
 
 
 def render_resubmit_page(again: SavedForm, entered: identity.SessionGrant) -> ResponseReturnValue:
-    """Show the preserved form data for the user to resubmit. Nothing is submitted automatically."""
+    """Show the preserved form *again* for the user to resubmit. Nothing is submitted automatically."""
     seat_id = dict(again.fields).get(SEAT_FIELD)
     if seat_id:
         act = replace(current_actor(), person_id=entered.person_id)

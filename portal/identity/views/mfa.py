@@ -254,13 +254,13 @@ def remove_passkey(passkey_id: str) -> ResponseReturnValue:
     """Revoke a passkey."""
     if not _is_id(passkey_id):
         raise NotFound
-    act, needed = _require_step_up(), _is_second_factor_required()
+    act, is_required = _require_step_up(), _is_second_factor_required()
     db.run(
         identity.remove_passkey,
         act,
         passkey_id=passkey_id,
         session_id=get_signed_in_user().session_id,
-        needed=needed,
+        needed=is_required,
     )
     return _redirect_to_account(msg("Passkey removed. You have been signed out of other browsers."))
 
@@ -268,8 +268,8 @@ def remove_passkey(passkey_id: str) -> ResponseReturnValue:
 @route(bp, "/account/app/remove", Permission.factor_change, methods=["POST"])
 def remove_app() -> ResponseReturnValue:
     """Remove the authenticator app."""
-    act, needed = _require_step_up(), _is_second_factor_required()
-    db.run(identity.remove_app, act, session_id=get_signed_in_user().session_id, needed=needed)
+    act, is_required = _require_step_up(), _is_second_factor_required()
+    db.run(identity.remove_app, act, session_id=get_signed_in_user().session_id, needed=is_required)
     return _redirect_to_account(msg("Authenticator app removed. You have been signed out of other browsers."))
 
 

@@ -232,23 +232,23 @@ def new_address(token: str) -> ResponseReturnValue:
 
 # --- Activity history ---
 
-_KIND = identity.EventKind
+_EventKind = identity.EventKind
 EVENT_LABELS: dict[identity.EventKind, LazyMessage] = {
-    _KIND.signed_in: msg("Successful sign-in"),
-    _KIND.failed: msg("Failed sign-in"),
-    _KIND.second_failed: msg("Two-step verification failed (password correct)"),
-    _KIND.password_changed: msg("Password changed"),
-    _KIND.reset_asked: msg("Password reset requested"),
-    _KIND.password_reset: msg("Password reset using an emailed link"),
-    _KIND.email_asked: msg("Email address change requested"),
-    _KIND.email_changed: msg("Email address changed"),
-    _KIND.sessions_ended: msg("Sessions ended"),
-    _KIND.disabled: msg("Account disabled"),
-    _KIND.enabled: msg("Account re-enabled"),
-    _KIND.factors_forgotten: msg("Two-step verification reset (lost device)"),
-    _KIND.seat_given: msg("Access granted"),
-    _KIND.seat_changed: msg("Access changed"),
-    _KIND.seat_ended: msg("Access removed"),
+    _EventKind.signed_in: msg("Successful sign-in"),
+    _EventKind.failed: msg("Failed sign-in"),
+    _EventKind.second_failed: msg("Two-step verification failed (password correct)"),
+    _EventKind.password_changed: msg("Password changed"),
+    _EventKind.reset_asked: msg("Password reset requested"),
+    _EventKind.password_reset: msg("Password reset using an emailed link"),
+    _EventKind.email_asked: msg("Email address change requested"),
+    _EventKind.email_changed: msg("Email address changed"),
+    _EventKind.sessions_ended: msg("Sessions ended"),
+    _EventKind.disabled: msg("Account disabled"),
+    _EventKind.enabled: msg("Account re-enabled"),
+    _EventKind.factors_forgotten: msg("Two-step verification reset (lost device)"),
+    _EventKind.seat_given: msg("Access granted"),
+    _EventKind.seat_changed: msg("Access changed"),
+    _EventKind.seat_ended: msg("Access removed"),
 }
 
 

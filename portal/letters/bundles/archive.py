@@ -92,8 +92,8 @@ def build_readme(reference: str, digests: Mapping[str, str], *, rehearsal: bool)
 def _render_readme_section(
     reference: str, digests: Mapping[str, str], language: str, *, rehearsal: bool
 ) -> str:
-    def translate(sentence: LazyMessage) -> str:
-        return sentence.render(language)
+    def translate(message: LazyMessage) -> str:
+        return message.render(language)
 
     lines = [translate(msg("Document bundle for letter %(reference)s", reference=reference)), ""]
     if rehearsal:
@@ -141,13 +141,16 @@ _STEPS: Final = (
 def build_zip(
     paths: Mapping[str, Callable[[], bytes]], at: datetime, told: Callable[[int, int], None]
 ) -> bytes:
-    """Build the ZIP file, fetching each of *paths* in turn and dating it *at* (UTC, to 2 seconds)."""
+    """Build the ZIP file, fetching each of *paths* in turn and dating it *at* (UTC, to 2 seconds).
+
+    The progress callback *told* receives the number of files written and the total.
+    """
     out = io.BytesIO()
-    moment = (max(at.year, _EARLIEST), at.month, at.day, at.hour, at.minute, at.second // 2 * 2)
+    date_time = (max(at.year, _EARLIEST), at.month, at.day, at.hour, at.minute, at.second // 2 * 2)
     with zipfile.ZipFile(out, "w", zipfile.ZIP_STORED) as archive:
         for number, path in enumerate(sorted(paths)):
             told(number, len(paths))
-            entry = zipfile.ZipInfo(path, date_time=moment)
+            entry = zipfile.ZipInfo(path, date_time=date_time)
             entry.create_system, entry.external_attr = 3, 0o644 << 16  # Unix attributes everywhere.
             archive.writestr(entry, paths[path]())
     return out.getvalue()

@@ -78,15 +78,15 @@ def enqueue_bundle(session: Session, act: Actor, *, issue_id: str) -> str:
 def make_bundle_handler(house: Installation) -> TaskHandler:
     """Return the read-only task handler that builds a bundle with the requester's permissions."""
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
+    def handler(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
         issue, rehearsal, paths = db.read(
             collect_bundle_files, act, issue_id=payload["issue_id"], house=house
         )
         # The README lists the digests. Fetch each file twice instead of holding them all in memory.
         digests = {path: digest_bytes(paths[path]()) for path in sorted(paths)}
-        text = archive.build_readme(issue.reference, digests, rehearsal=rehearsal)
-        paths[archive.README] = lambda: text
+        readme = archive.build_readme(issue.reference, digests, rehearsal=rehearsal)
+        paths[archive.README] = lambda: readme
         progress.step(1)
         assert issue.sealed_at is not None  # Checked when the task was enqueued.
         data = archive.build_zip(paths, issue.sealed_at, progress)
@@ -102,7 +102,7 @@ def make_bundle_handler(house: Installation) -> TaskHandler:
         )
         return TaskResult(lambda _session, _act: message, file)
 
-    return make
+    return handler
 
 
 def collect_bundle_files(
@@ -143,8 +143,8 @@ def _collect_member_files(
         **signoffs.current_signoffs(session, issue.round_id, act.at),
         **tally.get_latest_answers(session, issue.round_id, supporters=True),
     }
-    own = [current[entry] for entry in members.list_represented_ids(session, act) if entry in current]
-    for number, signoff in enumerate(own, 1):  # There are several if merged entries both answered.
+    answers = [current[member] for member in members.list_represented_ids(session, act) if member in current]
+    for number, signoff in enumerate(answers, 1):  # There are several if merged members both answered.
         stem = "own/receipt" if number == 1 else f"own/receipt-{number}"
         paths |= _collect_own_receipt(session, act, signoff.id, stem, house)
     return paths
@@ -168,7 +168,7 @@ def _render_certificate(house: Installation, record: Mapping[str, Any]) -> bytes
 def _collect_edition_files(house: Installation, view: EditionView, issue: IssueView) -> dict[str, Fetch]:
     name, projection = view.edition, view.projection
 
-    def workbook() -> bytes:
+    def build_workbook() -> bytes:
         schedule = house.files.get(view.schedule_digest)
         return build_schedule_workbook(schedule, issue.reserved_at, escaped=is_schedule_escaped(projection))
 
@@ -177,7 +177,7 @@ def _collect_edition_files(house: Installation, view: EditionView, issue: IssueV
         paths[f"{name}/letter.{name}.archival.pdf"] = partial(house.files.get, view.copy.file_digest)
     if projection["schedule"]:
         paths[f"{name}/schedule.{name}.csv"] = partial(house.files.get, view.schedule_digest)
-        paths[f"{name}/schedule.{name}.xlsx"] = workbook
+        paths[f"{name}/schedule.{name}.xlsx"] = build_workbook
     return paths | {
         f"{name}/letter.{name}.pdf": partial(house.files.get, view.file_digest),
         f"{name}/record.{name}.json": partial(_dump_json, projection),

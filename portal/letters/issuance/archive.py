@@ -126,7 +126,10 @@ def _register_copies(
         "editions": editions,
     }
     log.append(session, act, ARCHIVED_ENTRY_KIND, format_archive_subject(issue_id, number), payload)
-    ends = min(copy.stamp_ends for _, copy, _ in copies)
+    expires_at = min(copy.stamp_ends for _, copy, _ in copies)
     schedule_archival(
-        session, issue_id=issue.id, number=number + 1, at=max(ends - RENEWAL_MARGIN, act.at + ARCHIVE_DELAY)
+        session,
+        issue_id=issue.id,
+        number=number + 1,
+        at=max(expires_at - RENEWAL_MARGIN, act.at + ARCHIVE_DELAY),
     )

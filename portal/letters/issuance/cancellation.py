@@ -73,7 +73,7 @@ def find_sealing_error(session: Session, act: Actor, *, issue_id: str) -> str | 
     return queue.find_job_error(session, get_seal_job_key(issue_id))
 
 
-# --- After a recovery, when a scheduled step may already have been taken or cancelled ---
+# --- After a recovery, when a scheduled action may already have run or been cancelled ---
 
 
 def list_unsealed_issues(session: Session) -> dict[str, str]:

@@ -1,7 +1,7 @@
 """Download links for signers who have no account and so cannot open the issued letter's page.
 
-A link gives the same file that its email has attached, or would have if it were small enough. The token is
-created when the email is sent and is not stored. It works as long as the signer's request does.
+A link serves the file that is attached to its email, or would be if it were small enough. The token is
+created when the email is sent and is not stored. It is valid as long as the signature request is.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def build_download_context(house: Installation, values: Mapping[str, Any]) -> di
 
 
 def resolve_download(session: Session, act: Actor, *, token: str, house: Installation) -> tuple[str, str]:
-    """Return the file name and digest of the PDF that *token* gives. Raise `NotFound` if it is not valid."""
+    """Return the file name and digest of the PDF for *token*. Raise `NotFound` if it is not valid."""
     padded = token + "=" * (-len(token) % 4)
     try:
         claim = create_cipher(house.settings.secrets, _PURPOSE).decrypt(padded.encode()).decode()

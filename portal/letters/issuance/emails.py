@@ -21,15 +21,15 @@ from portal.signoffs.requests.recipients import RequestedSigner
 def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable[EditionView]) -> None:
     """Queue one email per recipient, with the fullest edition that the recipient may read attached."""
     digests = {edition.edition: edition.file_digest for edition in editions}
-    signed = {signatory["member"] for signatory in list_all_named(issue.record)}
+    signatory_ids = {signatory["member"] for signatory in list_all_named(issue.record)}
     readers = list_addressee_edition_readers(session, issue.id)
-    # An entry can be merged while its letter waits to be sealed. Only the survivor's users inherit from it.
-    heirs = members.include_merge_targets(session, readers)
+    # A member can be merged before the letter is sealed. Only the merge target's users inherit its access.
+    merged_readers = members.include_merge_targets(session, readers)
     recipients, messages = list(iter_recipients(session, issue.round_id)), []
     secrets = build_link_secrets(session, act, (recipient for _, recipient in recipients))
     for member_id, recipient in recipients:
         by_link = isinstance(recipient, RequestedSigner)
-        is_entitled = member_id is None or member_id in (readers if by_link else heirs)
+        is_entitled = member_id is None or member_id in (readers if by_link else merged_readers)
         edition = "addressee" if is_entitled and "addressee" in digests else "public"
         file_name = f"{issue.reference}.{edition}.pdf"
         messages.append(
@@ -42,7 +42,7 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
                 context={
                     **build_letter_context(issue, recipient),
                     "edition": edition,
-                    "has_signed": member_id in signed,
+                    "has_signed": member_id in signatory_ids,
                     "signature_request_id": recipient.id if by_link else None,
                 },
                 secret=secrets.get(recipient.id),

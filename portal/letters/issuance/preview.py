@@ -1,6 +1,6 @@
 """Render unsealed PDFs of a letter: a draft for officers and staff, and the text that a signer previews.
 
-A draft is built from the current state by the same functions as the letter, even while the vote is open. It
+A draft is built from the current state by the same functions as the letter, even while signing is open. It
 has no reference, seal or register entry, is marked 草案 / DRAFT on every page, and is not retained.
 """
 
@@ -63,13 +63,13 @@ def count_listed_works(session: Session, act: Actor, *, round_id: str) -> int:
 def render_draft(act: Actor, *, round_id: str, edition: str, house: Installation) -> DraftPdf:
     """Render an edition from the current state. Only reading the data needs a transaction.
 
-    Raise `NotFound` for an unknown round or edition. Raise `Conflict` if the vote cannot result in a letter,
+    Raise `NotFound` for an unknown round or edition. Raise `Conflict` if the round cannot result in a letter,
     or if the preflight finds that the letter cannot be printed or would reveal what must stay hidden:
     officers must not sign what cannot be issued.
     """
     edition_kind = _parse_edition(edition)
-    full, listed, revision = db.read(_build_draft_record, act, round_id=round_id, house=house)
-    projection, schedule = editions.project_record(full, edition_kind, listed)
+    record, works, revision = db.read(_build_draft_record, act, round_id=round_id, house=house)
+    projection, schedule = editions.project_record(record, edition_kind, works)
     pdf = render_letter_pdf(projection, schedule, images.load_record_images(projection, house.files.get))
     return DraftPdf(pdf, f"draft.revision-{revision}.{projection['edition']}.pdf")
 
@@ -77,10 +77,10 @@ def render_draft(act: Actor, *, round_id: str, edition: str, house: Installation
 def _build_draft_record(
     session: Session, act: Actor, *, round_id: str, house: Installation
 ) -> tuple[Mapping[str, Any], list[records.ScheduledWork], int]:
-    frozen = closing.preview_issuance(session, act, round_id=round_id)
-    checked = preflight.check_snapshot(session, act, frozen, house)
+    snapshot = closing.preview_issuance(session, act, round_id=round_id)
+    checked = preflight.check_snapshot(session, act, snapshot, house)
     reject_blocking(finding for finding in checked.findings if finding.code not in _HARMLESS_IN_DRAFTS)
-    return checked.record, checked.works, frozen.revision_number
+    return checked.record, checked.works, snapshot.revision_number
 
 
 def _parse_edition(name: str) -> records.EditionKind:
@@ -116,13 +116,13 @@ def enqueue_draft(session: Session, act: Actor, *, round_id: str, edition: str) 
 def make_draft_handler(house: Installation) -> TaskHandler:
     """Return the read-only task handler that renders a draft with the requester's permissions."""
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
+    def handler(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
         rendered = render_draft(act, round_id=payload["round_id"], edition=payload["edition"], house=house)
         file = TaskFile(house.passing.put(rendered.pdf), rendered.name, MIMETYPE, len(rendered.pdf))
         return TaskResult(lambda _session, _act: msg("The draft PDF is ready."), file)
 
-    return make
+    return handler
 
 
 # --- The signer's preview ---
@@ -169,6 +169,6 @@ def render_signer_preview(
         has_schedule=False,
         options=describe_presentation(frame, zone),
     )
-    full = records.build_full_record(letter, issuers, (), salt="0" * 64)
-    projection, _schedule = editions.project_record(full, records.EditionKind.addressee, ())
+    record = records.build_full_record(letter, issuers, (), salt="0" * 64)
+    projection, _schedule = editions.project_record(record, records.EditionKind.addressee, ())
     return render_text_pdf(projection, images.load_record_images(projection, house.files.get))

@@ -102,9 +102,9 @@ def reserve_issue(
     changes_digest: str | None = None,
     accept_overdue: bool = False,
 ) -> IssueView:
-    """Freeze a carried, countersigned letter under a new reference and enqueue the job that seals it.
+    """Freeze an approved, countersigned letter under a new reference and enqueue the job that seals it.
 
-    This is idempotent: a repeated call returns the same issue. Raise `Conflict` if the round was not carried,
+    This is idempotent: a repeated call returns the same issue. Raise `Conflict` if no round approved it,
     a withdrawal broke the quorum, a countersignature is missing, or the preflight has a blocking finding.
     Raise `StaleDataError` if *changes_digest* is given and the letter has changed since it was displayed.
     *accept_overdue* issues the letter although a deadline in it has passed.
@@ -162,7 +162,7 @@ def _reserve(
 ) -> IssueView:
     if original := drafting.load_letter(session, letter_id).supplements:
         require_in_force(build_issue_view(session, get_issue_by_reference(session, original.reference)))
-    frozen = closing.freeze_for_issue(session, act, letter_id=letter_id, changes_digest=changes_digest)
+    snapshot = closing.freeze_for_issue(session, act, letter_id=letter_id, changes_digest=changes_digest)
     existing = find_live_issue(session, letter_id)
     if existing is not None:
         if existing.state == IssueState.reserved:  # A repeated request retries sealing without the backoff.
@@ -171,22 +171,22 @@ def _reserve(
             )
         return build_issue_view(session, existing)
     reject_blocking(preflight.check_seal(house, act.at, is_final=True))  # Before the costly record is built.
-    checked = preflight.check_snapshot(session, act, frozen, house)
+    checked = preflight.check_snapshot(session, act, snapshot, house)
     reject_blocking(
         finding for finding in checked.findings if not (accept_overdue and finding.code == OVERDUE)
     )
     issue_id = new_id()
     reference = _assign_reference(session, act, house)
-    full, listed = add_reference(checked.record, reference, house), checked.works
+    record, works = add_reference(checked.record, reference, house), checked.works
     issue = Issue(
         id=issue_id,
         letter_id=letter_id,
-        campaign_id=frozen.campaign_id,
-        round_id=frozen.round_id,
+        campaign_id=snapshot.campaign_id,
+        round_id=snapshot.round_id,
         reference=reference,
         state=IssueState.reserved,
-        record=full,
-        works=[serialize_scheduled_work(work) for work in listed],
+        record=record,
+        works=[serialize_scheduled_work(work) for work in works],
         reserved_at=act.at,
         reserved_by=act.person_id,
     )
@@ -200,8 +200,8 @@ def _reserve(
         issue_id,
         {
             "reference": reference,
-            "commitment": records.compute_commitment(full),
-            "revision": frozen.revision_digest,
+            "commitment": records.compute_commitment(record),
+            "revision": snapshot.revision_digest,
         },
     )
     return build_issue_view(session, issue)
@@ -234,21 +234,21 @@ class IssuePreview:
 
 
 def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePreview:
-    """Return the counts shown before issuing. Raise `Conflict` if no round has carried the letter."""
+    """Return the counts shown before issuing. Raise `Conflict` if no round has approved the letter."""
     require_permission(act, Permission.letter_issue, to_look=True)
     drafting.load_letter(session, letter_id)
     round_ = find_carried_round(session, letter_id)
     if round_ is None:
         raise Conflict(msg("The letter has not been approved, or an officer has returned it to drafting."))
     signoffs = tally.current_signoffs(session, round_.id, act.at)
-    counted = tally.filter_approvals(round_.rule, signoffs)
-    consents = [get_naming_consent(signoff) for signoff in counted]
+    approvals = tally.filter_approvals(round_.rule, signoffs)
+    consents = [get_naming_consent(signoff) for signoff in approvals]
     countersigning = round_.countersigning
     sections = drafting.load_revision(session, round_.revision_id).document.as_json()["sections"]
     is_anonymous = find_publication_choice(session, letter_id, sections) is Publication.letter
     return IssuePreview(
         subject=round_.subject,
-        approved=len(counted),
+        approved=len(approvals),
         addressee=sum(
             consent in records.VISIBLE_CONSENTS[list_editions(round_.frame)[0]] for consent in consents
         ),
@@ -289,7 +289,7 @@ def seal_issue(act: Actor, *, issue_id: str, house: Installation, grace: timedel
     retried. Raise `SealKeyError` if the key is unusable or revoked. If no authority provides a timestamp,
     raise `portal.jobs.queue.RetryLaterError` until *grace* has passed since reserving, then seal without one.
     """
-    full, listed, state, reserved_at = db.fetch(_load_issue_data, issue_id)
+    record, works, state, reserved_at = db.fetch(_load_issue_data, issue_id)
     if state != IssueState.reserved:
         return
     house = house.current()  # One certificate seals both editions, even if another is uploaded meanwhile.
@@ -297,7 +297,7 @@ def seal_issue(act: Actor, *, issue_id: str, house: Installation, grace: timedel
         raise SealKeyError(problem)
     progress = tasks.JobProgress(get_seal_job_key(issue_id), act.at)
     retry_until = reserved_at + grace if grace else act.at
-    sealed = _seal_with_timestamp_failover(act, full, listed, house, progress, retry_until)
+    sealed = _seal_with_timestamp_failover(act, record, works, house, progress, retry_until)
     progress.step(2 * len(sealed))
     db.run(_register_editions, act, issue_id=issue_id, sealed=sealed, archived=bool(house.settings.tsa_urls))
 
@@ -326,8 +326,8 @@ def _count_works(session: Session, issue_id: str) -> int:
 
 def _seal_with_timestamp_failover(
     act: Actor,
-    full: Mapping[str, Any],
-    listed: list[records.ScheduledWork],
+    record: Mapping[str, Any],
+    works: list[records.ScheduledWork],
     house: Installation,
     progress: tasks.JobProgress,
     retry_until: datetime,
@@ -339,7 +339,7 @@ def _seal_with_timestamp_failover(
     """
     from portal.letters.seal.timestamps import AuthorityBusyError, TimestampError, call_with_failover
 
-    seal = partial(_seal_editions, act, full, listed, house, progress)
+    seal = partial(_seal_editions, act, record, works, house, progress)
     if not house.settings.tsa_urls:
         return seal(None)
     try:
@@ -350,14 +350,14 @@ def _seal_with_timestamp_failover(
             raise queue.RetryLaterError(
                 f"{TIMESTAMP_WAIT_PREFIX}{error}", min(max(delay, TIMESTAMP_RETRY_DELAY), remaining)
             ) from error
-    logger.warning("Sealing %s without a time stamp: no authority provided one.", full["reference"])
+    logger.warning("Sealing %s without a time stamp: no authority provided one.", record["reference"])
     return seal(None)
 
 
 def _seal_editions(
     act: Actor,
-    full: Mapping[str, Any],
-    listed: list[records.ScheduledWork],
+    record: Mapping[str, Any],
+    works: list[records.ScheduledWork],
     house: Installation,
     progress: tasks.JobProgress,
     authority: TimestampAuthority | None,
@@ -365,9 +365,9 @@ def _seal_editions(
     """Render, seal and store the editions."""
     sealed: list[EditionView] = []
     statuses = collect_letter_statuses(house.sealer, authority)
-    for number, edition in enumerate(list_editions(full)):
+    for number, edition in enumerate(list_editions(record)):
         progress.step(2 * number)
-        projection, schedule = project_record(full, edition, listed)
+        projection, schedule = project_record(record, edition, works)
         # Use the current keys, which may have been rotated since the issue was reserved.
         projection["seal"] = {**house.seal_facts(), "timestamped": authority is not None}
         projection["log"] = house.log_facts()
@@ -378,7 +378,7 @@ def _seal_editions(
         pdf = seal_pdf(
             unsealed,
             house.sealer,
-            reason=_build_signature_reason(full, edition),
+            reason=_build_signature_reason(record, edition),
             at=act.at,
             authority=authority,
             statuses=statuses,
@@ -403,13 +403,13 @@ def _load_issue_data(
     return issue.record, [deserialize_scheduled_work(row) for row in rows], issue.state, issue.reserved_at
 
 
-def _build_signature_reason(full: Mapping[str, Any], edition: records.EditionKind) -> str:
+def _build_signature_reason(record: Mapping[str, Any], edition: records.EditionKind) -> str:
     """Return the reason shown by PDF viewers: what was sealed and who countersigned it."""
     officers = ", ".join(
-        next(iter(signature["names"].values()), "") for signature in full["countersignatures"]
+        next(iter(signature["names"].values()), "") for signature in record["countersignatures"]
     )
-    text = f"{full['reference']}, {edition.value} edition; countersigned by {officers}"
-    return f"REHEARSAL 予行 – not a letter. {text}" if full["rehearsal"] else text
+    text = f"{record['reference']}, {edition.value} edition; countersigned by {officers}"
+    return f"REHEARSAL 予行 – not a letter. {text}" if record["rehearsal"] else text
 
 
 def _register_editions(
@@ -439,12 +439,12 @@ def _register_editions(
                 registered_at=act.at,
             )
         )
-    full = issue.record
+    record = issue.record
     payload = {
         "reference": issue.reference,
-        "rehearsal": full["rehearsal"],
-        "revision": full["revision"]["digest"],
-        "commitment": records.compute_commitment(full),
+        "rehearsal": record["rehearsal"],
+        "revision": record["revision"]["digest"],
+        "commitment": records.compute_commitment(record),
         "editions": {
             view.edition: {
                 "file": view.file_digest,
@@ -454,8 +454,8 @@ def _register_editions(
             for view in sealed
         },
     }
-    if "supplements" in full:
-        payload["supplements"] = full["supplements"]["reference"]
+    if "supplements" in record:
+        payload["supplements"] = record["supplements"]["reference"]
     log.append(session, act, ISSUED_ENTRY_KIND, issue_id, payload)
     if archived:
         archive.schedule_archival(session, issue_id=issue_id, number=1, at=act.at + archive.ARCHIVE_DELAY)

@@ -48,33 +48,33 @@ def build_round_record(
     zone = members.get_time_zone(session, house.settings)
     signatories = [_build_signatory(line, by_member[line.member_id], frozen, zone) for line in lines]
     supporters = list_supporters(session, act, round_id=frozen.round_id)
-    listed = _collect_works(session, frozen, [line.member_id for line in lines])
+    works = _collect_works(session, frozen, [line.member_id for line in lines])
     earlier = list(_load_earlier_letters(session, frozen.frame))
     for record, _works in earlier:  # A supplement must not name a company that its letter hides.
-        listed = omit_hidden_creators(record, records.EditionKind.public, listed)
+        works = omit_hidden_creators(record, records.EditionKind.public, works)
     letter = _build_letter_content(act, frozen, reference, house, zone)
     absent = [line for line in frozen.roll if line.member_id not in by_member]
-    others = {
+    absent_names = {
         line.member_id: {**line.names, **({"legal": line.legal_name} if line.legal_name else {})}
         for line in absent
     }
     full = records.build_full_record(
         letter,
         signatories,
-        listed,
+        works,
         salt=secrets.token_hex(32),
-        others=others,
-        counted=build_vote_summary(session, act, frozen, listed, letter.languages, supporters),
+        others=absent_names,
+        counted=build_vote_summary(session, act, frozen, works, letter.languages, supporters),
         supporters=_build_supporters(supporters, frozen, zone),
     )
     if "supplements" in frozen.frame:
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
     removed = list_removed_titles(session, frozen.round_id, frozen.signoffs)
-    if redacted := find_redacted_fields(session, full, listed, absent, earlier, removed):
+    if redacted := find_redacted_fields(session, full, works, absent, earlier, removed):
         full["redacted"] = redacted
     if reference is not None:
-        reject_hidden_names(full, listed)
-    return full, listed
+        reject_hidden_names(full, works)
+    return full, works
 
 
 def _build_supporters(
@@ -91,8 +91,8 @@ def _load_earlier_letters(
 ) -> Iterator[tuple[Mapping[str, Any], list[records.ScheduledWork]]]:
     """Yield the full record and works of a supplement's letter, and of its sealed supplements."""
     if "supplements" in frame:
-        first = queries.get_issue_by_reference(session, frame["supplements"]["reference"])
-        for issue in (first, *queries.list_sealed_supplements(session, first)):
+        original = queries.get_issue_by_reference(session, frame["supplements"]["reference"])
+        for issue in (original, *queries.list_sealed_supplements(session, original)):
             yield issue.record, [deserialize_scheduled_work(work) for work in issue.works]
 
 
@@ -100,7 +100,7 @@ def _build_signatory(
     line: RollLine, signoff: SignoffView, frozen: IssuanceSnapshot, zone: str
 ) -> records.Signatory:
     """Return an approving member or a supporter as printed."""
-    signed = {
+    answer_details = {
         "signer": describe_signer(signoff, frozen.frame, zone),
         "logo": signoff.printed_entry.get("logo"),
     }
@@ -113,7 +113,7 @@ def _build_signatory(
         consent=get_naming_consent(signoff),
         signoff=signoff.digest,
         recorded=(signoff.recorded or {}).get("channel"),
-        details=details | {key: value for key, value in signed.items() if value},
+        details=details | {key: value for key, value in answer_details.items() if value},
     )
 
 
@@ -171,8 +171,8 @@ def build_unsent_record(
 
 def add_reference(draft: Mapping[str, Any], reference: str, house: Installation) -> dict[str, Any]:
     """Turn a draft record into the record of the letter with this reference."""
-    full = {key: value for key, value in draft.items() if key != "draft"}
-    return {**full, "reference": reference, "verify_url": _build_verify_url(reference, house)}
+    record = {key: value for key, value in draft.items() if key != "draft"}
+    return {**record, "reference": reference, "verify_url": _build_verify_url(reference, house)}
 
 
 def _build_verify_url(reference: str, house: Installation) -> str:
@@ -191,23 +191,23 @@ def _collect_works(
 
     A co-owned work appears once, with its owners in the letter's order.
     """
-    listing = {
+    listing_consents = {
         signoff.member_id: records.Consent(signoff.consents.listing.value)
         for signoff in frozen.signoffs
         if signoff.consents and signoff.consents.listing
     }
     positions = {member_id: position for position, member_id in enumerate(order)}
     # Use the submission that each member signed, which may be newer than the one on the roll.
-    signed = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
+    signed_ids = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
     submissions = {
-        member_id: submission_id for member_id in order if (submission_id := signed.get(member_id))
+        member_id: submission_id for member_id in order if (submission_id := signed_ids.get(member_id))
     }
-    listed: list[records.ScheduledWork] = []
+    works: list[records.ScheduledWork] = []
     is_marked = load_marks(session, frozen.round_id) if "published_list" in frozen.frame else None
     for row in build_round_schedule(session, frozen.round_id, frozen.campaign_id, submissions, is_marked):
         owners = tuple(sorted(row.owners, key=positions.__getitem__))
-        consents = [records.Consent(row.consent), *(listing[owner] for owner in owners)]
-        listed.append(
+        consents = [records.Consent(row.consent), *(listing_consents[owner] for owner in owners)]
+        works.append(
             records.ScheduledWork(
                 owners=owners,
                 title=row.title,
@@ -222,7 +222,7 @@ def _collect_works(
             )
         )
     # Owners follow the letter's order, and an owner's joint works follow its own, grouped by co-owners.
-    return sorted(listed, key=lambda work: [positions[owner] for owner in work.owners])
+    return sorted(works, key=lambda work: [positions[owner] for owner in work.owners])
 
 
 _CONSENTS_BY_STRICTNESS: Final = (records.Consent.public, records.Consent.addressee, records.Consent.withheld)
@@ -365,8 +365,8 @@ def find_redacted_fields(
     redacted = {}
     for edition in editions.list_editions(full):
         fields: set[tuple[int, str]] = set()
-        for record, listed in earlier:
-            fields |= editions.find_omitted_fields(record, edition, listed)
+        for record, earlier_works in earlier:
+            fields |= editions.find_omitted_fields(record, edition, earlier_works)
         if titles:
             visible = editions.get_hidden_content(full, edition, works).visible_works
             matcher = Matcher(
