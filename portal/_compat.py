@@ -96,11 +96,11 @@ def _add_old_methods(cls: Any, renamed: dict[str, str]) -> None:
 
     def link_names(owner: type) -> None:
         for old, new in renamed.items():
-            defined = next(vars(base) for base in owner.__mro__ if old in vars(base) or new in vars(base))
-            if old not in defined:
-                setattr(owner, old, _make_alias(defined[new], f"{cls.__name__}.{old}", new))
-            elif new not in defined:
-                setattr(owner, new, defined[old])
+            namespace = next(vars(base) for base in owner.__mro__ if old in vars(base) or new in vars(base))
+            if old not in namespace:
+                setattr(owner, old, _make_alias(namespace[new], f"{cls.__name__}.{old}", new))
+            elif new not in namespace:
+                setattr(owner, new, namespace[old])
 
     def init_subclass(subclass: Any, /, **kwargs: Any) -> None:
         super(cls, subclass).__init_subclass__(**kwargs)

@@ -148,9 +148,9 @@ def _open_installation(settings: Settings) -> Installation:
 
     Refuses to start if the database needs newer code, or is behind the last signed checkpoint.
     """
-    limits = db.DatabaseTimeouts(settings.statement_seconds, settings.lock_seconds, settings.idle_seconds)
+    timeouts = db.DatabaseTimeouts(settings.statement_seconds, settings.lock_seconds, settings.idle_seconds)
     try:
-        db.set_database(db.Database(settings.database_url, limits))
+        db.set_database(db.Database(settings.database_url, timeouts))
         if problem := db.check_schema_compatibility(db.get_database()):
             refuse_to_start(problem)
         installation = stored_settings.use_stored_settings(open_installation(settings))
@@ -237,14 +237,14 @@ def _add_middleware(
 
 
 def _run_in_read_transaction(
-    app: WSGIApplication, environ: WSGIEnvironment, start: StartResponse
+    app: WSGIApplication, environ: WSGIEnvironment, start_response: StartResponse
 ) -> Iterable[bytes]:
     """Run a GET or HEAD request in a single read transaction.
 
     Other methods are not wrapped, because they may check a password or a file between transactions.
     """
     with db.shared_read_transaction() if environ["REQUEST_METHOD"] in {"GET", "HEAD"} else nullcontext():
-        return app(environ, start)
+        return app(environ, start_response)
 
 
 def _add_security_headers(settings: Settings, headers: Any, _path: str, _url: str) -> None:

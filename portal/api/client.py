@@ -78,10 +78,10 @@ class ApiClient:
 
     def _send(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> ApiResponse:
         try:
-            for pause in RETRY_DELAYS:
+            for delay in RETRY_DELAYS:
                 with suppress(OSError, HTTPException):
                     return self._send_once(method, path, body, headers)
-                time.sleep(pause)
+                time.sleep(delay)
             return self._send_once(method, path, body, headers)
         except (OSError, HTTPException, ValueError) as error:
             # Report only the type: the text of an invalid-header error would contain the token.
@@ -93,8 +93,8 @@ class ApiClient:
             raise PortalError(message) from error
 
     def _send_once(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> ApiResponse:
-        connect = HTTPSConnection if self._url.scheme == "https" else HTTPConnection
-        with closing(connect(self._url.netloc, timeout=REQUEST_TIMEOUT)) as connection:
+        connection_class = HTTPSConnection if self._url.scheme == "https" else HTTPConnection
+        with closing(connection_class(self._url.netloc, timeout=REQUEST_TIMEOUT)) as connection:
             connection.request(method, path, body, {**self._headers, **headers})
             response = connection.getresponse()
             data = response.read()

@@ -1,4 +1,4 @@
-"""Background jobs and user tasks of the API: webhooks, token revocation, clean-up and exports."""
+"""Background jobs and tasks of the API: webhooks, token revocation, clean-up and exports."""
 
 from __future__ import annotations
 

@@ -215,19 +215,19 @@ def _describe_success(operation: Operation, references: References) -> Json:
 def _describe_links(operation: Operation) -> Json:
     """Return the OpenAPI links: operations on the created resource, and others on the same path."""
     links: Json = {}
-    for other in OPERATIONS.values():
+    for target in OPERATIONS.values():
         if (
             operation.creates
-            and len(other.parts) == 1
-            and other.path.startswith(operation.creates.removesuffix("id}"))
+            and len(target.parts) == 1
+            and target.path.startswith(operation.creates.removesuffix("id}"))
         ):
-            parameters = dict.fromkeys(other.parts, "$response.body#/id")
-        elif operation.parts and other.path == operation.path and other is not operation:
+            parameters = dict.fromkeys(target.parts, "$response.body#/id")
+        elif operation.parts and target.path == operation.path and target is not operation:
             parameters = {name: f"$request.path.{name}" for name in operation.parts}
-            parameters |= {"header.If-Match": "$response.header.ETag"} if other.edits else {}
+            parameters |= {"header.If-Match": "$response.header.ETag"} if target.edits else {}
         else:
             continue
-        links[other.name] = {"operationId": other.name, "parameters": parameters}
+        links[target.name] = {"operationId": target.name, "parameters": parameters}
     return links
 
 

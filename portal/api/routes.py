@@ -76,7 +76,7 @@ def access_token() -> Response:
     return oauth.create_token_response()
 
 
-def _handle_operation(operation: Operation, parts: dict[str, str]) -> Response:
+def _handle_operation(operation: Operation, path_args: dict[str, str]) -> Response:
     caller = _authenticate_caller(operation) if operation.scope else None
     act = caller.act if caller else current_actor()
     if operation.counted:
@@ -84,7 +84,7 @@ def _handle_operation(operation: Operation, parts: dict[str, str]) -> Response:
     key = _parse_idempotency_key(caller) if caller and operation.writes else None
     use_case = partial(
         operation.function,
-        **parsing.parse_path_parameters(operation.parts, parts),
+        **parsing.parse_path_parameters(operation.parts, path_args),
         **_parse_arguments(operation),
     )
     if caller and operation.writes:
@@ -164,13 +164,13 @@ def _run_write(
         )
 
     try:
-        text, is_repeated = db.run(execute_once, caller.act)
+        text, is_replay = db.run(execute_once, caller.act)
     except StaleDataError as error:
         if operation.edits:  # The resource changed between the If-Match check and the service's lock.
             raise PreconditionFailedError from error
         raise
     response = _build_json_response(operation, text)
-    if is_repeated:
+    if is_replay:
         response.headers["Idempotent-Replayed"] = "true"
     return response
 
@@ -200,8 +200,8 @@ def _exempt_from_csrf(state: BlueprintSetupState) -> None:
 
 
 def _register_route(operation: Operation) -> None:
-    def view(**parts: str) -> Response:
-        return _handle_operation(operation, parts)
+    def view(**path_args: str) -> Response:
+        return _handle_operation(operation, path_args)
 
     view.__name__ = operation.name
     rule = API_PREFIX + operation.path.replace("{", "<").replace("}", ">")

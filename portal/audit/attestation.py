@@ -69,7 +69,7 @@ def create_witness(vkey: str, url: str) -> Attester:
 
 def create_timestamp_attester(name: str, stamp: Callable[[bytes], tuple[bytes, datetime]]) -> Attester:
     """Return a time-stamp authority. *stamp* returns an RFC 3161 token for some bytes, and its time."""
-    return Attester(AttestationKind.stamped, name, lambda _act, point: stamp(point.text.encode()))
+    return Attester(AttestationKind.stamped, name, lambda _act, checkpoint: stamp(checkpoint.text.encode()))
 
 
 def _request_cosignature(
@@ -78,18 +78,18 @@ def _request_cosignature(
     # Let the witness report the size it last saw. A local record of it would be wrong after a lost response.
     response = _submit(url, build_submission(0, (), checkpoint.text))
     if response.status == 409 and response.body.strip().isdigit() and len(response.body) <= 20:
-        old = int(response.body)
-        if old > checkpoint.size:
+        old_size = int(response.body)
+        if old_size > checkpoint.size:
             raise PortalError(
                 msg(
                     "The witness has seen %(seen)s entries, but the log has only %(now)s. The database "
                     "may be out of date, or another installation may be using the log signing key.",
-                    seen=old,
+                    seen=old_size,
                     now=checkpoint.size,
                 )
             )
-        proof = db.fetch(log.build_consistency_proof, old, checkpoint.size)
-        response = _submit(url, build_submission(old, proof, checkpoint.text))
+        proof = db.fetch(log.build_consistency_proof, old_size, checkpoint.size)
+        response = _submit(url, build_submission(old_size, proof, checkpoint.text))
     if response.status != 200:
         raise PortalError(_describe_status(response.status))
     try:
@@ -144,13 +144,13 @@ def list_pending_attestations(
     if checkpoint is None or not checkpoint.size:
         return []
     midnight = act.at.astimezone(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
-    today = sa.select(sa.func.max(LogAttestation.size)).where(LogAttestation.asked_at >= midnight)
-    if not at_once and (size := session.scalar(today)):
+    todays_size = sa.select(sa.func.max(LogAttestation.size)).where(LogAttestation.asked_at >= midnight)
+    if not at_once and (size := session.scalar(todays_size)):
         checkpoint = _get_checkpoint(session, size)
-    done = {
+    attested_by = {
         (attestation.kind, attestation.name) for attestation in _list_attestations(session, checkpoint.size)
     }
-    return [(party, checkpoint) for party in parties if (party.kind, party.name) not in done]
+    return [(party, checkpoint) for party in parties if (party.kind, party.name) not in attested_by]
 
 
 def request_attestations(
@@ -176,10 +176,10 @@ def _store_attestation(session: Session, act: Actor, attestation: Attestation, e
     # Do not log this: the entry would create something new to attest every day.
     if abs(attestation.at - act.at) > MAX_CLOCK_SKEW:
         raise PortalError(msg("The remote server’s clock differs from this server’s by more than an hour."))
-    row = db.dialect_insert(session, LogAttestation).values(
+    insert = db.dialect_insert(session, LogAttestation).values(
         **vars(attestation), evidence=evidence, asked_at=act.at
     )
-    session.execute(row.on_conflict_do_nothing())
+    session.execute(insert.on_conflict_do_nothing())
 
 
 # --- Queries ---

@@ -71,8 +71,8 @@ def verify_former_log(session: Session, former: FormerLog) -> LogCheck:
     return _summarize(session, problems)
 
 
-def _summarize(session: Session, found: Iterable[LazyMessage]) -> LogCheck:
-    problems = list(islice(found, MAX_PROBLEMS))
+def _summarize(session: Session, all_problems: Iterable[LazyMessage]) -> LogCheck:
+    problems = list(islice(all_problems, MAX_PROBLEMS))
     checkpoints = session.scalar(sa.select(sa.func.count()).select_from(LogCheckpoint)) or 0
     return LogCheck(get_log_size(session), checkpoints, tuple(problems))
 
@@ -81,7 +81,7 @@ def _find_problems(session: Session, verify: Callable[[str], Checkpoint] | None)
     roots = _load_signed_roots(session)
     frontier: dict[tuple[int, int], bytes] = {}
     batch: list[tuple[int, int, bytes]] = []
-    expected, nodes = 0, 0
+    expected, node_count = 0, 0
     rows = session.scalars(sa.select(LogEntry).order_by(LogEntry.position).execution_options(yield_per=BATCH))
     for row in rows:
         if row.position != expected:
@@ -92,11 +92,11 @@ def _find_problems(session: Session, verify: Callable[[str], Checkpoint] | None)
             )
             return
         yield from _entry_problems(row)
-        new = merkle.append_leaf(row.position, merkle.leaf_hash(row.entry), _make_node_reader(frontier))
-        frontier.update({(level, place): value for level, place, value in new})
-        batch += new
+        new_nodes = merkle.append_leaf(row.position, merkle.leaf_hash(row.entry), _make_node_reader(frontier))
+        frontier.update({(level, index): value for level, index, value in new_nodes})
+        batch += new_nodes
         expected += 1
-        frontier = {place: frontier[place] for place in merkle.get_frontier(expected)}
+        frontier = {key: frontier[key] for key in merkle.get_frontier(expected)}
         if expected in roots and roots.pop(expected) != merkle.compute_root(
             expected, _make_node_reader(frontier)
         ):
@@ -107,17 +107,17 @@ def _find_problems(session: Session, verify: Callable[[str], Checkpoint] | None)
         session.expunge(row)
         if len(batch) >= BATCH:
             yield from _node_problems(session, batch)
-            nodes, batch = nodes + len(batch), []
+            node_count, batch = node_count + len(batch), []
     yield from _node_problems(session, batch)
-    yield from _count_problems(session, expected, nodes + len(batch))
-    for missing in sorted(roots):
-        yield msg("A checkpoint covers %(size)s entries, but the log has fewer.", size=missing)
+    yield from _count_problems(session, expected, node_count + len(batch))
+    for size in sorted(roots):
+        yield msg("A checkpoint covers %(size)s entries, but the log has fewer.", size=size)
     if verify is not None:
         yield from _signature_problems(session, verify)
 
 
 def _make_node_reader(nodes: Mapping[tuple[int, int], bytes]) -> merkle.NodeReader:
-    return lambda level, place: nodes[level, place]
+    return lambda level, index: nodes[level, index]
 
 
 def _entry_problems(row: LogEntry) -> Iterator[LazyMessage]:
@@ -156,32 +156,34 @@ def _row_matches_content(row: LogEntry, content: Any) -> bool:
 
 def _node_problems(session: Session, nodes: list[tuple[int, int, bytes]]) -> Iterator[LazyMessage]:
     stored = {
-        (level, place): value
-        for level, place, value in session.execute(
+        (level, index): value
+        for level, index, value in session.execute(
             sa.select(LogNode.level, LogNode.place, LogNode.hash).where(
                 sa.or_(sa.false(), *_build_range_conditions(nodes))
             )
         )
     }
-    for level, place, value in nodes:
-        if stored.get((level, place)) != value:
+    for level, index, value in nodes:
+        if stored.get((level, index)) != value:
             yield msg(
                 "Merkle tree node %(place)s at level %(level)s is missing or incorrect.",
-                place=place,
+                place=index,
                 level=level,
             )
 
 
-def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[LazyMessage]:
-    if (size := get_log_size(session)) != entries:
+def _count_problems(session: Session, entry_count: int, node_count: int) -> Iterator[LazyMessage]:
+    if (size := get_log_size(session)) != entry_count:
         yield msg(
             "The recorded log size is %(head)s, but there are %(entries)s entries.",
             head=size,
-            entries=entries,
+            entries=entry_count,
         )
     stored = session.scalar(sa.select(sa.func.count()).select_from(LogNode)) or 0
-    if stored != nodes:
-        yield msg("Expected %(nodes)s Merkle tree nodes but found %(stored)s.", stored=stored, nodes=nodes)
+    if stored != node_count:
+        yield msg(
+            "Expected %(nodes)s Merkle tree nodes but found %(stored)s.", stored=stored, nodes=node_count
+        )
 
 
 def _load_signed_roots(session: Session) -> dict[int, bytes]:
@@ -222,5 +224,5 @@ def _consistency_problems(session: Session, key: LogKey) -> list[LazyMessage]:
 def _build_range_conditions(batch: Iterable[tuple[int, int, bytes]]) -> Iterator[sa.ColumnElement[bool]]:
     """Yield one range condition per level: consecutive entries complete consecutive nodes."""
     for level, nodes in groupby(sorted(batch), key=lambda node: node[0]):
-        places = [place for _, place, _ in nodes]
-        yield (LogNode.level == level) & LogNode.place.between(places[0], places[-1])
+        indexes = [index for _, index, _ in nodes]
+        yield (LogNode.level == level) & LogNode.place.between(indexes[0], indexes[-1])

@@ -37,7 +37,7 @@ _RECOVERED_SEGMENT = re.compile(r"/recovered-([A-Z0-9]{6})(?=(?:/rehearsal)?$)")
 
 @dataclass(frozen=True)
 class LogKey:
-    """The log's signer and the file that stores its last checkpoint."""
+    """The log's signer and the file (``memory``) that stores its last checkpoint."""
 
     signer: Signer
     memory: Path
@@ -104,17 +104,17 @@ def load_or_make_signer(path: Path, origin: str) -> LogKey:
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         write_file_atomically(path, os.urandom(32).hex().encode() + b"\n", 0o600, replace=False)
-    signer, before, earlier = (
+    signer, previous_path, earlier_path = (
         _load_signer(path, origin),
         path.with_name(PREVIOUS_SEED_FILE),
         path.with_name(EARLIER_KEYS_FILE),
     )
-    beside = _load_signer(before, origin) if before.exists() else None
-    if beside is not None and beside.verifier == signer.verifier:
-        beside = None  # A rotation was interrupted before the new key was written.
-    lines = earlier.read_text(encoding="utf-8").splitlines() if earlier.exists() else []
+    previous_signer = _load_signer(previous_path, origin) if previous_path.exists() else None
+    if previous_signer is not None and previous_signer.verifier == signer.verifier:
+        previous_signer = None  # A rotation was interrupted before the new key was written.
+    lines = earlier_path.read_text(encoding="utf-8").splitlines() if earlier_path.exists() else []
     verifiers = tuple(verifier for verifier in map(Verifier.parse, lines) if verifier != signer.verifier)
-    return LogKey(signer, path.with_name("checkpoint.last"), beside, verifiers)
+    return LogKey(signer, path.with_name("checkpoint.last"), previous_signer, verifiers)
 
 
 def _load_signer(path: Path, origin: str) -> Signer:
@@ -134,18 +134,18 @@ def rotate_log_key(path: Path, origin: str) -> LogKey:
     `NoteError` while the key from the previous rotation still signs.
     """
     current = load_or_make_signer(path, origin)
-    before = path.with_name(PREVIOUS_SEED_FILE)
+    previous_path = path.with_name(PREVIOUS_SEED_FILE)
     if current.beside is not None:
         raise NoteError(
             msg(
                 "The previous key is still in use. Delete %(file)s first.",
-                file=before,
+                file=previous_path,
             )
         )
     # This order is crash-safe: record the old public key, back up its seed, then replace it.
     vkeys = "".join(f"{verifier.vkey}\n" for verifier in (*current.earlier, current.verifier))
     write_file_atomically(path.with_name(EARLIER_KEYS_FILE), vkeys.encode(), 0o644, replace=True)
-    write_file_atomically(before, path.read_bytes(), 0o600, replace=True)
+    write_file_atomically(previous_path, path.read_bytes(), 0o600, replace=True)
     write_file_atomically(path, os.urandom(32).hex().encode() + b"\n", 0o600, replace=True)
     return load_or_make_signer(path, origin)
 
@@ -171,9 +171,9 @@ def resolve_log_origin(path: Path, wanted: str, *, insisted: bool) -> str:
     signed. A recovered log needs no change to the setting.
     """
     origin_file, checkpoint_file = path.with_name("log.origin"), path.with_name("checkpoint.last")
-    chosen = _read_first_line(origin_file) or _read_first_line(checkpoint_file) or wanted
-    if wanted not in {chosen, get_base_origin(chosen)} and (
-        insisted or wanted.endswith(REHEARSAL_ORIGIN_SUFFIX) != chosen.endswith(REHEARSAL_ORIGIN_SUFFIX)
+    origin = _read_first_line(origin_file) or _read_first_line(checkpoint_file) or wanted
+    if wanted not in {origin, get_base_origin(origin)} and (
+        insisted or wanted.endswith(REHEARSAL_ORIGIN_SUFFIX) != origin.endswith(REHEARSAL_ORIGIN_SUFFIX)
     ):
         if checkpoint_file.exists():
             raise NoteError(
@@ -181,15 +181,15 @@ def resolve_log_origin(path: Path, wanted: str, *, insisted: bool) -> str:
                     "The log has already been signed under the name %(settled)s and cannot be renamed "
                     "to %(wanted)s. Revert your change to RENSHO_LOG_ORIGIN or RENSHO_REHEARSAL, or "
                     "create a new installation in another folder (RENSHO_DATA).",
-                    settled=chosen,
+                    settled=origin,
                     wanted=wanted,
                 )
             )
-        chosen = wanted
-    if _read_first_line(origin_file) != chosen:
+        origin = wanted
+    if _read_first_line(origin_file) != origin:
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-        write_file_atomically(origin_file, f"{chosen}\n".encode(), 0o644, replace=True)
-    return chosen
+        write_file_atomically(origin_file, f"{origin}\n".encode(), 0o644, replace=True)
+    return origin
 
 
 def _read_first_line(path: Path) -> str | None:

@@ -130,24 +130,24 @@ def _write_pending(session: Session) -> None:
     if not pending:
         return
     size = _reserve_positions(session, len(pending))
-    # Load only the nodes that now gain a sibling. For every other entry there are none.
-    completed = [key for key in merkle.get_frontier(size) if (key[1] + 2) << key[0] <= size + len(pending)]
-    nodes = _load_nodes(session, completed)
+    # Load only the nodes that now gain a sibling. Every second entry needs none.
+    sibling_keys = [key for key in merkle.get_frontier(size) if (key[1] + 2) << key[0] <= size + len(pending)]
+    nodes = _load_nodes(session, sibling_keys)
     new_nodes: list[dict[str, Any]] = []
     for position, row in enumerate(pending, start=size):
         row["position"] = position
-        for level, place, value in merkle.append_leaf(position, row["leaf"], lambda *key: nodes[key]):
-            nodes[level, place] = value
-            new_nodes.append({"level": level, "place": place, "hash": value})
+        for level, index, value in merkle.append_leaf(position, row["leaf"], lambda *key: nodes[key]):
+            nodes[level, index] = value
+            new_nodes.append({"level": level, "place": index, "hash": value})
     db.bulk_insert(session, LogEntry.__table__, pending)
     db.bulk_insert(session, LogNode.__table__, new_nodes)
 
 
 def _reserve_positions(session: Session, count: int) -> int:
     """Reserve *count* positions at the end of the log and return the first. This locks the head row."""
-    while not (grown := _increment_size(session, count)):
+    while not (rows := _increment_size(session, count)):
         _create_head(session)
-    return int(grown[0].size) - count
+    return int(rows[0].size) - count
 
 
 @db.prepared_query
@@ -185,13 +185,13 @@ def _compute_from_nodes(session: Session, compute: Callable[[merkle.NodeReader],
     """
     needed: list[tuple[int, int]] = []
 
-    def record_key(level: int, place: int) -> bytes:
-        needed.append((level, place))
+    def record_key(level: int, index: int) -> bytes:
+        needed.append((level, index))
         return merkle.EMPTY_ROOT
 
     compute(record_key)
     nodes = _load_nodes(session, needed)
-    return compute(lambda level, place: nodes[level, place])
+    return compute(lambda level, index: nodes[level, index])
 
 
 def _compute_root(session: Session, size: int) -> bytes:
@@ -228,8 +228,8 @@ def sign_checkpoint(session: Session, act: Actor, key: LogKey) -> SignedCheckpoi
 def sign_first_checkpoint(session: Session, act: Actor, key: LogKey) -> str:
     """Sign a recovered log's first checkpoint, which includes this transaction's entries.
 
-    They commit together, so the former key never finds the database consistent. Call this last, and pass the
-    result to `LogKey.save_checkpoint` after the commit.
+    They commit together, so the database never passes the former key's consistency check. Call this last, and
+    pass the result to `LogKey.save_checkpoint` after the commit.
     """
     _write_pending(session)
     size = get_log_size(session)
@@ -283,7 +283,7 @@ def require_consistent(session: Session, key: LogKey) -> None:
     try:
         last_signed = key.read_last_checkpoint()
         stored = get_latest_checkpoint(session)
-        signed = [
+        checkpoints = [
             checkpoint
             for checkpoint in (last_signed, stored and verify_checkpoint(stored.text, *key.verifiers))
             if checkpoint
@@ -298,23 +298,23 @@ def require_consistent(session: Session, key: LogKey) -> None:
         ) from error
     # Read the size last, so that everything signed so far has been committed.
     current_size = get_log_size(session)
-    for old in signed:
-        if current_size < old.size:
+    for known in checkpoints:
+        if current_size < known.size:
             raise LogInconsistentError(
                 msg(
                     "The database is behind the published log: it has %(now)s entries, but a signed "
                     "checkpoint covers %(signed)s. Restore the latest backup, with --recover if it is also "
                     "behind.",
                     now=current_size,
-                    signed=old.size,
+                    signed=known.size,
                 )
             )
-        if not _extends_checkpoint(session, old, current_size):
+        if not _extends_checkpoint(session, known, current_size):
             raise LogInconsistentError(
                 msg(
                     "The log in the database does not match the signed checkpoint for log size "
                     "%(signed)s. Do not sign anything. Compare the database with its backups.",
-                    signed=old.size,
+                    signed=known.size,
                 )
             )
 
@@ -326,11 +326,11 @@ def _reject_unfinished_recovery(session: Session, key: LogKey) -> None:
         )
 
 
-def _extends_checkpoint(session: Session, old: Checkpoint, now: int) -> bool:
+def _extends_checkpoint(session: Session, old: Checkpoint, size: int) -> bool:
     if old.size == 0:
         return old.root == merkle.EMPTY_ROOT
-    proof = build_consistency_proof(session, old.size, now)
-    return merkle.verify_consistency(old.size, now, old.root, _compute_root(session, now), proof)
+    proof = build_consistency_proof(session, old.size, size)
+    return merkle.verify_consistency(old.size, size, old.root, _compute_root(session, size), proof)
 
 
 # --- Queries ---

@@ -132,14 +132,14 @@ def verify_consistency(old: int, new: int, old_root: bytes, new_root: bytes, pro
         return not proof and compare_digest(old_root, new_root)
     if not proof or any(len(hash_) != 32 for hash_ in proof):
         return False
-    rest = list(proof)
+    siblings = list(proof)
     # A tree of 2**k leaves is itself a node of the new tree, so the proof omits it.
-    first = old_root if old & (old - 1) == 0 else rest.pop(0)
+    first = old_root if old & (old - 1) == 0 else siblings.pop(0)
     node_index, last = old - 1, new - 1
     while node_index & 1:
         node_index, last = node_index >> 1, last >> 1
     old_value = new_value = first
-    for sibling in rest:
+    for sibling in siblings:
         if last == 0:
             return False
         if node_index & 1 or node_index == last:

@@ -59,20 +59,20 @@ def _to_public_entry(row: LogEntry) -> PublicAuditEntry:
 
 def load_proof_text(session: Session, act: Actor, *, position: int) -> str:
     """Return an entry's inclusion proof. Raise `NotFound` unless a checkpoint covers it."""
-    signed = log.get_latest_checkpoint(session)
+    checkpoint = log.get_latest_checkpoint(session)
     public_entry = get_public_entry(session, act, position=position)
     if public_entry is None:
         raise NotFound
-    if signed is None or position >= signed.size:
+    if checkpoint is None or position >= checkpoint.size:
         raise NotFound(msg("This entry is not yet covered by a checkpoint. Try again in an hour."))
-    return log.build_inclusion_proof(session, position, signed).text()
+    return log.build_inclusion_proof(session, position, checkpoint).text()
 
 
 def load_hashes(session: Session, *, level: int, first: int, width: int) -> Sequence[bytes]:
     """Return *width* hashes at height 8 × *level*, starting at index *first*."""
-    signed = log.get_latest_checkpoint(session)
+    checkpoint = log.get_latest_checkpoint(session)
     height = 8 * level
-    if signed is None or height > 62 or first + width > signed.size >> height:
+    if checkpoint is None or height > 62 or first + width > checkpoint.size >> height:
         raise NotFound
     query = (
         sa.select(LogNode.hash)
@@ -84,8 +84,8 @@ def load_hashes(session: Session, *, level: int, first: int, width: int) -> Sequ
 
 def load_entries(session: Session, *, first: int, width: int) -> Sequence[bytes]:
     """Return *width* entries, starting at position *first*."""
-    signed = log.get_latest_checkpoint(session)
-    if signed is None or first + width > signed.size:
+    checkpoint = log.get_latest_checkpoint(session)
+    if checkpoint is None or first + width > checkpoint.size:
         raise NotFound
     query = (
         sa.select(LogEntry.entry)

@@ -150,10 +150,10 @@ def describe_logs(key: LogKey, notes: Iterable[str]) -> list[FormerLog]:
     vkeys = {key.origin: [verifier.vkey for verifier in key.verifiers]}
     vkeys |= {log.origin: list(log.vkeys) for log in former}
     logs = []
-    for origin, known in vkeys.items():
-        signed = [FormerLog(origin, known, note) for note in candidates]
-        if signed := [log for log in signed if is_signed_in(log, log.checkpoint)]:
-            logs.append(max(signed, key=lambda log: log.size))
+    for origin, log_vkeys in vkeys.items():
+        versions = [FormerLog(origin, log_vkeys, note) for note in candidates]
+        if versions := [log for log in versions if is_signed_in(log, log.checkpoint)]:
+            logs.append(max(versions, key=lambda log: log.size))
     return logs
 
 

@@ -67,13 +67,13 @@ class Verifier:
     @classmethod
     def parse(cls, vkey: str) -> Verifier:
         """Parse ``name+hex(key id)+base64(type || key)``. Raises `NoteError` if it is invalid."""
-        name, *rest = vkey.strip("\n").split("+", 2)
-        if len(rest) != 2 or not is_key_name(name):
+        name, *fields = vkey.strip("\n").split("+", 2)
+        if len(fields) != 2 or not is_key_name(name):
             raise NoteError(msg("The log verification key must be in the format “name+key ID+key”."))
-        material = from_base64(rest[1])
+        material = from_base64(fields[1])
         if material is None or len(material) != 33 or material[:1] != ED25519:
             raise NoteError(msg("The log verification key is not an Ed25519 key."))
-        if rest[0] != compute_key_id(name, material[1:]).hex():
+        if fields[0] != compute_key_id(name, material[1:]).hex():
             raise NoteError(msg("The ID in the log verification key does not match its name and key."))
         return cls(name, material[1:])
 
@@ -132,9 +132,9 @@ def verify_note(note: str, verifiers: Sequence[Verifier]) -> str:
     """
     text, lines = split_note(note)
     accepted = False
-    for name, identifier, signature in lines:
+    for name, key_id, signature in lines:
         for verifier in verifiers:
-            if (verifier.name, verifier.key_id) == (name, identifier):
+            if (verifier.name, verifier.key_id) == (name, key_id):
                 if not verifier.accepts(text, signature):
                     raise NoteError(msg("The signature from %(name)s is invalid.", name=name))
                 accepted = True
@@ -160,8 +160,8 @@ def is_signed_by(note: str, verifier: Verifier) -> bool:
 def split_note(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
     """Split a note into its text and (name, key id, signature) tuples. Raises `NoteError`."""
     _check_characters(note)
-    text, gap, tail = note.rpartition("\n\n")
-    if not gap or not tail.endswith("\n"):
+    text, separator, tail = note.rpartition("\n\n")
+    if not separator or not tail.endswith("\n"):
         raise NoteError(msg("A signed note must consist of text, a blank line and signature lines."))
     lines = tail[:-1].split("\n")
     if len(lines) > MAX_SIGNATURES:
@@ -170,11 +170,11 @@ def split_note(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
 
 
 def _parse_signature_line(line: str) -> tuple[str, bytes, bytes]:
-    dash, *rest = line.split(" ")
-    material = from_base64(rest[1]) if len(rest) == 2 else None
-    if dash != "—" or material is None or len(material) < 5 or not is_key_name(rest[0]):
+    dash, *fields = line.split(" ")
+    material = from_base64(fields[1]) if len(fields) == 2 else None
+    if dash != "—" or material is None or len(material) < 5 or not is_key_name(fields[0]):
         raise NoteError(msg("The signed note has a malformed signature line."))
-    return rest[0], material[:4], material[4:]
+    return fields[0], material[:4], material[4:]
 
 
 # --- Checkpoints ---
@@ -211,7 +211,7 @@ class Checkpoint:
 
 
 def sign_checkpoint(signer: Signer, size: int, root: bytes, *beside: Signer) -> str:
-    """Return a checkpoint signed by *signer* and the keys *beside*. The origin is the signer's name."""
+    """Return a checkpoint signed by *signer* and the co-signers *beside*. Its origin is *signer*'s name."""
     text = Checkpoint(signer.name, size, root).text()
     return signer.sign(text) + "".join(cosigner.line(text) for cosigner in beside)
 
@@ -258,9 +258,9 @@ class TlogProof:
     def parse(cls, text: str) -> TlogProof:
         """Parse a proof file without verifying it. Raises `NoteError` if it is malformed."""
         _check_characters(text)
-        header, gap, checkpoint = text.partition("\n\n")
+        header, separator, checkpoint = text.partition("\n\n")
         lines = header.split("\n")
-        if not gap or lines.pop(0) != _PROOF_HEADER:
+        if not separator or lines.pop(0) != _PROOF_HEADER:
             raise NoteError(msg("The proof is not in %(format)s format.", format=_PROOF_HEADER))
         extra = None
         if lines and lines[0].startswith("extra "):

@@ -144,13 +144,13 @@ def attested(position: int) -> ResponseReturnValue:
     files = db.read(
         attestation.build_attestation_files, _public_reader(), position=_validate_position(position)
     )
-    packed = io.BytesIO()
-    with zipfile.ZipFile(packed, "w") as archive:
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
             entry.create_system, entry.external_attr = 3, 0o100644 << 16  # Unix; the default mode is 0600.
             archive.writestr(entry, data)
-    return make_download_response(packed.getvalue(), f"entry-{position}.attested.zip", "application/zip")
+    return make_download_response(buffer.getvalue(), f"entry-{position}.attested.zip", "application/zip")
 
 
 def _get_checkpoint_or_404() -> SignedCheckpoint:

@@ -49,11 +49,11 @@ class Cosigner:
     @classmethod
     def parse(cls, vkey: str) -> Cosigner:
         """Parse ``name+hex(key id)+base64(type || key)``. Raises `NoteError` if it is invalid."""
-        name, identifier, encoded, *_ = *vkey.split("+", 2), "", ""
+        name, key_id, encoded, *_ = *vkey.split("+", 2), "", ""
         material = from_base64(encoded) or b""
         kind, key = material[:1], material[1:]
         is_well_formed = is_key_name(name) and len(key) == _KEY_BYTES.get(kind)
-        if not is_well_formed or identifier != compute_key_id(name, key, kind).hex():
+        if not is_well_formed or key_id != compute_key_id(name, key, kind).hex():
             raise NoteError(
                 msg(
                     "The key for witness %(name)s is not a cosignature key. Copy the key exactly as the "
@@ -64,20 +64,20 @@ class Cosigner:
         return cls(name, kind, key)
 
     def cosignature(self, text: str, answer: str) -> tuple[str, int]:
-        """Verify this key's signature line in *answer*, and return the line and its Unix time.
+        """Verify this key's signature line in the response *answer*. Return the line and its Unix time.
 
         *text* is the checkpoint without signatures. Lines from other keys are ignored. Raises `NoteError` if
         this key's signature is missing or invalid.
         """
         own_id = compute_key_id(self.name, self.public_key, self.kind)
-        for name, identifier, signed in split_note(f"{text}\n{answer}")[1]:
-            if (name, identifier) == (self.name, own_id):
-                seconds = int.from_bytes(signed[:8], "big")
+        for name, key_id, signature in split_note(f"{text}\n{answer}")[1]:
+            if (name, key_id) == (self.name, own_id):
+                seconds = int.from_bytes(signature[:8], "big")
                 try:
-                    self._verify(text, seconds, signed[8:])
+                    self._verify(text, seconds, signature[8:])
                 except (InvalidSignature, ValueError) as error:
                     raise NoteError(msg("The signature from %(name)s is invalid.", name=name)) from error
-                return f"— {name} {to_base64(own_id + signed)}\n", seconds
+                return f"— {name} {to_base64(own_id + signature)}\n", seconds
         raise NoteError(msg("The note is not signed with a known key."))
 
     def _verify(self, text: str, seconds: int, signature: bytes) -> None:

@@ -112,7 +112,7 @@ class CampaignForm(LetterOptionsForm):
 
         lines = [line.strip() for line in (self.address.data or "").splitlines() if line.strip()]
         lists = {key: self[key].data.splitlines() for key in ("recipients", "cc") if self[key].raw_data}
-        is_set = self.has_options.raw_data or self.collects_works.raw_data
+        has_checkbox = self.has_options.raw_data or self.collects_works.raw_data
         addressee = {
             "names": by_language("addressee")
             or {"en": ""},  # A blank name is an error; no name is a statement.
@@ -123,7 +123,7 @@ class CampaignForm(LetterOptionsForm):
             **lists,
         }
         return {
-            **({"collects_works": bool(self.collects_works.data)} if is_set else {}),
+            **({"collects_works": bool(self.collects_works.data)} if has_checkbox else {}),
             "title": by_language("title"),
             "summary": by_language("summary"),
             "addressee": remove_recipients(addressee) if self.statement.data else addressee,

@@ -25,11 +25,11 @@ def format_campaign_title(title: Mapping[str, str]) -> str:
 
 
 def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
-    """Plan what happens to the duplicate's participation in each campaign.
+    """Plan what happens to the participation of the duplicate (*twin_id*) in each campaign.
 
     The merge is blocked if the duplicate has joined a campaign that the retained member declined or left.
     """
-    refusals: list[LazyMessage] = []
+    blockers: list[LazyMessage] = []
     moves: list[LazyMessage] = []
     stays: list[LazyMessage] = []
     for duplicate in _list_participations(session, twin_id):
@@ -40,7 +40,7 @@ def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) ->
             and retained is not None
             and retained.state in _OPTED_OUT_STATES
         ):
-            refusals.append(
+            blockers.append(
                 msg(
                     "One record shows that the company is taking part in “%(title)s” and the other that "
                     "it declined. Ask the company to join or to stop taking part, so that the records "
@@ -52,7 +52,7 @@ def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) ->
             stays.append(msg("Response to the invitation to join “%(title)s”", title=title))
         else:
             moves.append(msg("Participation in “%(title)s”", title=title))
-    return MergePlan(tuple(refusals), tuple(moves), tuple(stays))
+    return MergePlan(tuple(blockers), tuple(moves), tuple(stays))
 
 
 def lock_member_campaigns(session: Session, *, member_ids: tuple[str, ...]) -> None:
@@ -63,7 +63,7 @@ def lock_member_campaigns(session: Session, *, member_ids: tuple[str, ...]) -> N
 
 
 def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """Transfer the duplicate's invitations and participation to the retained member.
+    """Transfer the invitations and participation of the duplicate (*twin_id*) to the retained member.
 
     Called by `portal.dashboard.member_merge` after its checks.
     """

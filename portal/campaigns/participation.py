@@ -113,12 +113,12 @@ def answer_invitation(
 
 
 def ensure_joined(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
-    """Mark the member as joined if its state is invited or declined. The caller must check access."""
-    pending = {ParticipationState.invited, ParticipationState.declined}
-    if get_participant(session, campaign_id, member_id).state not in pending:
+    """Change an ``invited`` or ``declined`` participation to ``joined``. The caller must check access."""
+    joinable = {ParticipationState.invited, ParticipationState.declined}
+    if get_participant(session, campaign_id, member_id).state not in joinable:
         return
     row = db.lock_row(session, Participation, (campaign_id, member_id))
-    if row.state in pending:
+    if row.state in joinable:
         row.state, row.answered_at, row.reason = ParticipationState.joined, act.at, None
         session.flush()
         log.append(

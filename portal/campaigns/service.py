@@ -267,11 +267,11 @@ def move_stage(
     """
     require_permission(act, Permission.stage_move)
     row = db.lock_row(session, Campaign, campaign_id)
-    before, row.stage = row.stage, transition(STAGE_TRANSITIONS, row.stage, stage, msg("The campaign"))
+    previous, row.stage = row.stage, transition(STAGE_TRANSITIONS, row.stage, stage, msg("The campaign"))
     session.add(
         StageMove(campaign_id=row.id, stage=stage, reason=reason.strip(), at=act.at, moved_by=act.person_id)
     )
-    log.append(session, act, "campaigns:stage:moved", row.id, {"from": before.value, "to": row.stage.value})
+    log.append(session, act, "campaigns:stage:moved", row.id, {"from": previous.value, "to": row.stage.value})
     return _to_campaign_view(row)
 
 

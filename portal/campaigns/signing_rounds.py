@@ -42,7 +42,7 @@ def has_live_round(session: Session, campaign_id: str) -> bool:
 
 
 def is_numbered(session: Session, letter_id: str) -> bool:
-    """Return the option as frozen by the letter's open or carried round, or else as set in its campaign.
+    """Return the ``numbered`` option of the letter's open or carried round, or else of its campaign.
 
     The caller must check access.
     """

@@ -146,8 +146,8 @@ def stage(campaign_id: str) -> ResponseReturnValue:
     form.stage.choices = [candidate.value for candidate in Stage]
     if not form.validate_on_submit():
         return _render_stage_history(campaign_id, form), 422
-    chosen, reason = Stage(form.stage.data), form.reason.data or ""
-    db.run(service.move_stage, current_actor(), campaign_id=campaign_id, stage=chosen, reason=reason)
+    new_stage, reason = Stage(form.stage.data), form.reason.data or ""
+    db.run(service.move_stage, current_actor(), campaign_id=campaign_id, stage=new_stage, reason=reason)
     return flash_and_redirect(msg("Stage changed."), "campaigns.ladder", campaign_id=campaign_id)
 
 
@@ -175,17 +175,17 @@ def ask() -> ResponseReturnValue:
     """Invite the members selected in the registry to a campaign chosen on this page."""
     act = current_actor()
     ids = request.values.getlist("member")[:_MAX_BULK_INVITES]
-    chosen = db.fetch(members.load_members, ids)
+    selected = db.fetch(members.load_members, ids)
     form = BulkInviteForm()
     form.campaign.choices = [
         (campaign.id, select_translation(campaign.title)) for campaign in db.read(service.list_campaigns, act)
     ]
-    if chosen and form.validate_on_submit():
-        return _invite_members(form.campaign.data, list(chosen))
+    if selected and form.validate_on_submit():
+        return _invite_members(form.campaign.data, list(selected))
     names = [
-        member.names for member in member_names.sort_members(chosen.values(), member_names.OrderRule.gojuon)
+        member.names for member in member_names.sort_members(selected.values(), member_names.OrderRule.gojuon)
     ]
-    page = render_template("campaigns/ask.html", form=form, chosen=chosen, names=names)
+    page = render_template("campaigns/ask.html", form=form, chosen=selected, names=names)
     return page, form.status_code
 
 

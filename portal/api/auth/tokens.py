@@ -210,8 +210,8 @@ def resolve_caller(
         proof=None,
         language=seat.language if kind is TokenKind.calendar else act.language,
     )
-    is_noted = row.last_used_at is not None and act.at - row.last_used_at < LAST_USED_RESOLUTION
-    return ApiCaller(row.id, seat_actor, frozenset(access.scopes if access else row.scopes), is_noted)
+    is_use_recorded = row.last_used_at is not None and act.at - row.last_used_at < LAST_USED_RESOLUTION
+    return ApiCaller(row.id, seat_actor, frozenset(access.scopes if access else row.scopes), is_use_recorded)
 
 
 def record_token_use(session: Session, act: Actor, *, token_id: str) -> None:

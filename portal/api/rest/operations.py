@@ -35,7 +35,7 @@ class Operation:
 
     ``creates`` is the path of the created resource, with an ``{id}`` placeholder. ``asks`` marks a read-only
     POST. ``counted`` is a rate limit check that runs first, outside the transaction, and may raise
-    `RateLimitExceeded`.
+    `RateLimitExceeded`. ``most_bytes`` is the size limit of the request.
     """
 
     function: Callable[..., Any]

@@ -35,7 +35,7 @@ class MalformedRequestError(PortalValidationError):
 
 
 def parse_request_body(shape: type[ModelT], data: bytes) -> ModelT:
-    """Parse a JSON body strictly, without type coercion.
+    """Parse a JSON body into the model *shape* strictly, without type coercion.
 
     Raises `MalformedRequestError` for a schema violation, and `PortalValidationError` for control characters
     or an implausible year.
@@ -63,9 +63,12 @@ def parse_query_parameters(shape: type[ModelT], values: Mapping[str, Sequence[st
 
 
 def parse_path_parameters(shapes: Mapping[str, TypeAdapter[str]], parts: Mapping[str, str]) -> dict[str, str]:
-    """Validate path parameters. Raises `NotFound`, because a malformed id identifies nothing."""
+    """Validate the path parameters *parts* with the validators *shapes*, both keyed by name.
+
+    Raises `NotFound`, because a malformed id identifies nothing.
+    """
     try:
-        return {name: shape.validate_python(parts[name]) for name, shape in shapes.items()}
+        return {name: adapter.validate_python(parts[name]) for name, adapter in shapes.items()}
     except ValidationError:
         raise NotFound from None
 
@@ -90,7 +93,7 @@ def _describe_error(error: ErrorDetails) -> LazyMessage:
 
 
 def _find_invalid_values(value: object, path: tuple[str, ...]) -> Iterator[FieldError]:
-    """Yield errors for control characters and implausible years, which the web forms also keep out."""
+    """Yield errors for control characters and implausible years, which the web forms also reject."""
     if isinstance(value, dict | list):
         for key, item in value.items() if isinstance(value, dict) else enumerate(value):
             yield from _find_invalid_values(item, (*path, str(key)))

@@ -153,8 +153,8 @@ class Paging(RequestModel):
 
     def build_page(self, rest: list[S], key: Callable[[S], str]) -> Page[S]:
         """Return the first page of *rest*, which must exceed ``limit`` items if another page follows."""
-        following = key(rest[self.limit - 1]) if len(rest) > self.limit else None
-        return Page.model_construct(items=rest[: self.limit], next_cursor=following)
+        next_cursor = key(rest[self.limit - 1]) if len(rest) > self.limit else None
+        return Page.model_construct(items=rest[: self.limit], next_cursor=next_cursor)
 
 
 class Counting(Paging):

@@ -23,20 +23,20 @@ Items = Sequence[Mapping[str, Any]]
 
 
 def list_export_columns(shape: type[ResponseModel], items: Items) -> Iterator[str]:
-    """Yield the column names of a schema, such as ``id``, ``names.ja`` and ``proof.name``.
+    """Yield the column names of the schema *shape*, such as ``id``, ``names.ja`` and ``proof.name``.
 
     An empty list has columns too. A multilingual text gets one column for each portal language and for any
     other language in *items*.
     """
     for name, field in shape.model_fields.items():
         nested = [item.get(name) or {} for item in items]
-        optional = get_args(field.annotation)
-        kind = optional[0] if type(None) in optional else field.annotation
-        if kind == dict[str, str]:
-            others = {language for texts in nested for language in texts} - set(LANGUAGES)
-            yield from (f"{name}.{language}" for language in (*LANGUAGES, *sorted(others)))
-        elif isinstance(kind, type) and issubclass(kind, ResponseModel):
-            yield from (f"{name}.{inner}" for inner in list_export_columns(kind, nested))
+        type_args = get_args(field.annotation)
+        field_type = type_args[0] if type(None) in type_args else field.annotation
+        if field_type == dict[str, str]:
+            other_languages = {language for texts in nested for language in texts} - set(LANGUAGES)
+            yield from (f"{name}.{language}" for language in (*LANGUAGES, *sorted(other_languages)))
+        elif isinstance(field_type, type) and issubclass(field_type, ResponseModel):
+            yield from (f"{name}.{column}" for column in list_export_columns(field_type, nested))
         else:
             yield name
 

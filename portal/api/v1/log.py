@@ -100,14 +100,14 @@ def list_log(session: Session, act: Actor, paging: Counting) -> Page[LogEntry]:
 @api.route("GET /log/checkpoint", None, msg("Get the latest checkpoint"))
 def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkpoint:
     """Return the latest checkpoint. Returns 404 if none has been signed yet."""
-    signed = log.get_latest_checkpoint(session)
-    if signed is None:
+    checkpoint = log.get_latest_checkpoint(session)
+    if checkpoint is None:
         raise NotFound(msg("No checkpoint has been signed yet."))
     return Checkpoint.of(
-        signed,
+        checkpoint,
         origin=house.log_key.origin,
         vkey=house.log_key.vkey,
-        checkpoint=signed.text,
+        checkpoint=checkpoint.text,
         gaps=list_gaps(session),
     )
 

@@ -148,12 +148,12 @@ def get_letter(
     For a number that was cancelled before sealing, the 404 response says that the reference is void.
     """
     page = letters.get_public_letter(session, reference)
-    public = page.edition
+    edition = page.edition
     names = (*page.sequel.names, *page.sequel.supporters.names)
     return PublishedRecord.of(
         page.issue,
         reason=page.issue.end_reason,
-        editions={"public": PublicFile(sha256=public.file_digest, bytes=public.size)},
+        editions={"public": PublicFile(sha256=edition.file_digest, bytes=edition.size)},
         withdrawn_since=page.withdrawn.as_json(),
         since=page.sequel.as_json(),
         signatories=page.sequel.signatory_names,

@@ -245,7 +245,7 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
     at = _get_tally_time(session, act, round_id)
     answers = tally.get_latest_answers(session, round_id)
     states = tally.get_answer_validities(session, round_id, answers, at)
-    lines = (
+    items = (
         SignoffState.of(
             member,
             round_id=round_id,
@@ -254,7 +254,7 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
         )
         for member in signoffs.get_roll(session, round_id)
     )
-    return paging.page(lines, lambda member: member.member_id)
+    return paging.page(items, lambda member: member.member_id)
 
 
 @api.route("POST /rounds/{round_id}/remind", WRITE, msg("Send a reminder to members that have not answered"))

@@ -141,14 +141,14 @@ def _get_or_create_letter(
         )
     if body.letter_id is not None:
         if body.addressee is not None:
-            sentence = msg("The “addressee” field is not allowed for an existing draft.")
-            raise ValidationError([FieldError("addressee", sentence)])
+            message = msg("The “addressee” field is not allowed for an existing draft.")
+            raise ValidationError([FieldError("addressee", message)])
         return drafting.get_letter(session, act, letter_id=body.letter_id), None
     imported = import_source(body.markdown, body.file, None, body.parts)
     addressee = detect_addressee(imported, body.addressee.values() if body.addressee else None)
     if body.addressee is None and is_statement(addressee):
-        sentence = msg("No recipient was found in the letter. Specify one, or a statement, in “addressee”.")
-        raise ValidationError([FieldError("addressee", sentence)])
+        message = msg("No recipient was found in the letter. Specify one, or a statement, in “addressee”.")
+        raise ValidationError([FieldError("addressee", message)])
     letter = sending.create_letter(
         session,
         act,
@@ -216,5 +216,5 @@ def add_signer(session: Session, act: Actor, round_id: Id, body: SignerEntry) ->
     """
     match = sending.inspect_added_signer(session, act, round_id=round_id, signer=body.to_signer())
     with _reject_step_up():
-        line = sending.add_signer(session, act, round_id=round_id, signer=match.signer)
-    return AddedSigner.of(line, notices=_list_match_notices([match], act.language))
+        roll_entry = sending.add_signer(session, act, round_id=round_id, signer=match.signer)
+    return AddedSigner.of(roll_entry, notices=_list_match_notices([match], act.language))

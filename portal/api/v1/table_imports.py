@@ -36,9 +36,9 @@ class TableOptions(RequestModel):
 
     def to_choices(self, schema: TableSchema) -> ImportChoices:
         """Return the pipeline's choices. Raises `ValidationError` for an unknown or repeated field."""
-        keys, known = [key for key in self.columns or () if key], [field.key for field in schema.fields]
-        if len(set(keys) & set(known)) != len(keys):
-            message = msg("Use only these fields, each at most once: %(fields)s.", fields=", ".join(known))
+        keys, allowed = [key for key in self.columns or () if key], [field.key for field in schema.fields]
+        if len(set(keys) & set(allowed)) != len(keys):
+            message = msg("Use only these fields, each at most once: %(fields)s.", fields=", ".join(allowed))
             raise ValidationError([FieldError("columns", message)])
         return ImportChoices(
             ReadOptions(self.encoding, self.separator, self.sheet),

@@ -97,12 +97,12 @@ def _serialize_claim(claim: works.WorkClaim, campaign_id: str) -> Claim:
     )
 
 
-def _serialize_work(numbered: works.NumberedRow) -> Work:
+def _serialize_work(numbered_row: works.NumberedRow) -> Work:
     co_owners, details = (
-        [str(owner) for owner in numbered.row.co_owners],
-        numbered.row.as_json().get("details", {}),
+        [str(owner) for owner in numbered_row.row.co_owners],
+        numbered_row.row.as_json().get("details", {}),
     )
-    return Work.of(numbered.row, number=numbered.number, co_owners=co_owners, details=details)
+    return Work.of(numbered_row.row, number=numbered_row.number, co_owners=co_owners, details=details)
 
 
 @api.route("GET /campaigns/{campaign_id}/submissions", READ, msg("List submitted works lists"))

@@ -42,7 +42,7 @@ WEBHOOK_RETRY_DELAYS: Final = (
     *(timedelta(minutes=n) for n in (5, 30)),
     *(timedelta(hours=n) for n in (2, 5, 10, 14, 20, 24)),
 )
-"""The specification's retry schedule: three days, to outlast a weekend. The queue's own lasts minutes."""
+"""The specification's retry schedule: three days, to outlast a weekend. The job queue retries for minutes."""
 MAX_JITTER: Final = 0.1
 """The fraction by which a retry delay is lengthened at random, so that retries do not arrive together."""
 THROTTLE_DELAY: Final = timedelta(minutes=1)
@@ -81,8 +81,8 @@ def list_webhook_attempts(
     require_permission(act, Permission.webhook_replay)
     query = sa.select(WebhookAttempt).where(WebhookAttempt.endpoint_id == endpoint_id)
     total = session.scalar(sa.select(sa.func.count()).select_from(query.subquery())) or 0
-    page, pages, first = get_page_bounds(total, page, _PAGE_SIZE)
-    rows = session.scalars(query.order_by(WebhookAttempt.id.desc()).offset(first).limit(_PAGE_SIZE)).all()
+    page, pages, offset = get_page_bounds(total, page, _PAGE_SIZE)
+    rows = session.scalars(query.order_by(WebhookAttempt.id.desc()).offset(offset).limit(_PAGE_SIZE)).all()
     views = tuple(
         WebhookAttemptView(row.id, row.position, entry.kind, row.at, row.status, row.detail, row.again_at)
         for row in rows
@@ -168,8 +168,8 @@ def make_webhook_handler(
     """Return the handler of `WEBHOOK_JOB`. *loopback* allows loopback URLs and is for tests only."""
 
     def deliver(act: Actor, payload: Mapping[str, Any]) -> None:
-        if call := db.read(_build_request, act, payload, secret_key):
-            status, detail, pause = _send_webhook(*call, loopback=loopback)
+        if request_args := db.read(_build_request, act, payload, secret_key):
+            status, detail, pause = _send_webhook(*request_args, loopback=loopback)
             db.run(_record_attempt, act, payload=payload, status=status, detail=detail, pause=pause)
 
     return deliver
@@ -215,17 +215,17 @@ def _record_attempt(
     detail: str,
     pause: timedelta = timedelta(0),
 ) -> None:
-    tried, again_at = payload.get("tried", 0), None
+    retries, retry_at = payload.get("tried", 0), None
     if pause:  # The receiver is overloaded, so its other deliveries wait too.
         queue.postpone_jobs(session, f"{WEBHOOK_JOB}:{payload['endpoint']}:", act.at + pause)
     if status == 410:  # Gone: the specification says to disable the endpoint.
         row = db.lock_row(session, WebhookEndpoint, payload["endpoint"])
         if row.disabled_at is None:
             webhooks.disable_endpoint(session, act, endpoint_id=row.id)
-    elif not _is_success(status) and tried < len(WEBHOOK_RETRY_DELAYS):
+    elif not _is_success(status) and retries < len(WEBHOOK_RETRY_DELAYS):
         jitter = random.uniform(1, 1 + MAX_JITTER)  # noqa: S311 - not used for security
-        again_at = act.at + max(WEBHOOK_RETRY_DELAYS[tried], pause) * jitter
-        _enqueue_job(session, {**payload, "tried": tried + 1}, again_at)
+        retry_at = act.at + max(WEBHOOK_RETRY_DELAYS[retries], pause) * jitter
+        _enqueue_job(session, {**payload, "tried": retries + 1}, retry_at)
     session.add(
         WebhookAttempt(
             id=new_id(),
@@ -234,7 +234,7 @@ def _record_attempt(
             at=act.at,
             status=status,
             detail=detail[:300],
-            again_at=again_at,
+            again_at=retry_at,
         )
     )
 
@@ -255,7 +255,7 @@ def post_webhook(
 def _send_webhook(
     url: str, headers: Mapping[str, str], body: bytes, *, loopback: bool
 ) -> tuple[int | None, str, timedelta]:
-    """Like `post_webhook`, but also return how long the receiver must be left alone."""
+    """Like `post_webhook`, but also return how long to pause deliveries to the receiver."""
     pause = timedelta(0)
     try:
         response = http_client.send_request(

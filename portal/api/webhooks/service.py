@@ -165,7 +165,7 @@ def _generate_secret() -> str:
 
 
 def _build_endpoint_view(session: Session, row: WebhookEndpoint, at: datetime) -> EndpointView:
-    last = session.scalar(
+    attempt = session.scalar(
         sa.select(WebhookAttempt)
         .where(WebhookAttempt.endpoint_id == row.id)
         .order_by(WebhookAttempt.id.desc())
@@ -178,7 +178,7 @@ def _build_endpoint_view(session: Session, row: WebhookEndpoint, at: datetime) -
         row.created_at,
         row.disabled_at,
         _get_overlap_end(row, at),
-        last.at if last else None,
-        last.status if last else None,
-        last.detail if last else None,
+        attempt.at if attempt else None,
+        attempt.status if attempt else None,
+        attempt.detail if attempt else None,
     )
