@@ -131,10 +131,10 @@ def _call_api(client: ApiClient, operation: Operation, path: str, options: Mappi
 def _set_field(body: dict[str, Any], schema: type[RequestModel], field: str) -> None:
     try:
         name, text = field.split("=", 1)
-        *outer, last = name.removesuffix(":").split(".")
-        for part in outer:
+        *parents, key = name.removesuffix(":").split(".")
+        for part in parents:
             body = body.setdefault(part, {})
-        body[last] = _parse_value(schema, name, text)
+        body[key] = _parse_value(schema, name, text)
     except (ValueError, TypeError, AttributeError, OSError) as error:
         message = msg(
             "Invalid field “%(field)s”. Use name=text, name:=JSON or name=@file (the file must exist).",

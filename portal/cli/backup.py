@@ -124,11 +124,11 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
         exit_with_error(error)
     except OSError as error:
         _exit_with_os_error(file, error)
-    _report_restore(result, recovered, is_checked=newest is not None)
+    _report_restore(result, recovered, has_checkpoint=newest is not None)
 
 
-def _report_restore(result: RestoreResult, recovered: RecoveryResult | None, *, is_checked: bool) -> None:
-    """Print what was restored and what to do next. *is_checked* means that a checkpoint was given."""
+def _report_restore(result: RestoreResult, recovered: RecoveryResult | None, *, has_checkpoint: bool) -> None:
+    """Print what was restored and what to do next."""
     print_message(
         msg(
             "Restored the backup dated %(at)s (letters: %(letters)s, files: %(files)s, log entries: "
@@ -141,7 +141,7 @@ def _report_restore(result: RestoreResult, recovered: RecoveryResult | None, *, 
     )
     if recovered is not None:
         _report_recovery(recovered)
-    elif not is_checked:
+    elif not has_checkpoint:
         print_message(
             msg(
                 "Before starting the portal, check the log against the latest checkpoint "

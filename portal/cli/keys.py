@@ -55,14 +55,14 @@ def renew(session: Session, act: Actor, *, secrets: Secrets) -> tuple[int, int]:
     for name, purpose in ENCRYPTED_TABLES.items():
         table = Base.metadata.tables[name]
         (key,) = table.primary_key.columns
-        locked = sa.select(key, table.c.secret).where(table.c.secret.is_not(None)).with_for_update()
-        for identifier, secret in session.execute(locked).all():
+        query = sa.select(key, table.c.secret).where(table.c.secret.is_not(None)).with_for_update()
+        for row_id, secret in session.execute(query).all():
             try:
                 rotated = create_cipher(secrets, purpose).rotate(secret)
             except InvalidToken:
                 unreadable += 1
                 continue
-            session.execute(sa.update(table).where(key == identifier).values(secret=rotated))
+            session.execute(sa.update(table).where(key == row_id).values(secret=rotated))
             renewed += 1
     log.append(session, act, "audit:secret:renewed", "installation", {"values": renewed})
     return renewed, unreadable

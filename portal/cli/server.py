@@ -59,8 +59,8 @@ def worker(once: bool, again: bool, drop: bool) -> None:
         return
     _warn_about_seal()
     stop = threading.Event()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: stop.set())
+    for signum in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(signum, lambda *_: stop.set())
     first, *others = _create_worker_threads(stop)
     for thread in others:
         thread.start()
@@ -93,8 +93,8 @@ def up(workers: int, port: int | None = None) -> None:
             lines = demo.ensure_demo_data(
                 datetime.now(UTC), load_installation(), language=get_terminal_language()
             )
-    if link := create_setup_notice():
-        lines.append(link.render(get_terminal_language()))
+    if notice := create_setup_notice():
+        lines.append(notice.render(get_terminal_language()))
     stop = threading.Event()
     threads = _create_worker_threads(stop)
     _install_signal_handlers()
@@ -139,17 +139,17 @@ def _create_worker_threads(stop: threading.Event) -> list[threading.Thread]:
 
 def _install_signal_handlers() -> None:
     """Handle SIGTERM and a closed terminal (SIGHUP) like Ctrl-C. Under ``nohup``, SIGHUP stays ignored."""
-    numbers = [signal.SIGINT, signal.SIGTERM]
+    signums = [signal.SIGINT, signal.SIGTERM]
     if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
-        numbers.append(signal.SIGHUP)
+        signums.append(signal.SIGHUP)
 
-    def interrupt(_number: int, _frame: object) -> None:
-        for number in numbers:  # A second signal during shutdown would orphan the web server.
-            signal.signal(number, signal.SIG_IGN)
+    def interrupt(_signum: int, _frame: object) -> None:
+        for signum in signums:  # A second signal during shutdown would orphan the web server.
+            signal.signal(signum, signal.SIG_IGN)
         raise KeyboardInterrupt
 
-    for number in numbers:
-        signal.signal(number, interrupt)
+    for signum in signums:
+        signal.signal(signum, interrupt)
 
 
 def _stop_web(web: BaseProcess) -> None:
@@ -233,12 +233,12 @@ def _wait_until_ready(port: int, web: BaseProcess) -> None:
     """Wait until the web server responds on the loopback address, whatever its public URL."""
     from urllib.request import ProxyHandler, build_opener
 
-    direct = build_opener(ProxyHandler({}))  # Ignores http_proxy.
+    opener = build_opener(ProxyHandler({}))  # Ignores http_proxy.
     for _ in range(600):
         if not web.is_alive():
             exit_with_message(msg("The web server failed to start. See the output above."), status=1)
         try:
-            with direct.open(f"http://127.0.0.1:{port}/healthz", timeout=2):
+            with opener.open(f"http://127.0.0.1:{port}/healthz", timeout=2):
                 return
         except OSError:
             time.sleep(0.05)

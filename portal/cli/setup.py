@@ -34,8 +34,8 @@ def init_(admin: str | None, name: str) -> None:
     else:
         print_message(msg("The database is from a newer version of Rensho, and is compatible with this one."))
     if not admin:
-        if link := create_setup_notice():
-            print_message(link)
+        if notice := create_setup_notice():
+            print_message(notice)
         return
     with exit_on_error():
         token = db.run(members.create_first_administrator, get_command_actor(), email=admin, name=name)

@@ -118,16 +118,16 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **fields: Any) -> N
         )
 
     with exit_on_error():
-        added = db.run(add_provider, get_command_actor())
-    click.echo(added.id)
+        provider = db.run(add_provider, get_command_actor())
+    click.echo(provider.id)
     print_message(
         msg(
             "Register this redirect URI with the identity provider: %(address)s",
-            address=_get_oidc_setup().redirect_uri(added.id),
+            address=_get_oidc_setup().redirect_uri(provider.id),
         )
     )
-    if added.preset is not None:
-        _print_setup_steps(added.preset)
+    if provider.preset is not None:
+        _print_setup_steps(provider.preset)
 
 
 @oidc.command("test")

@@ -19,10 +19,10 @@ def read_backup_settings(env: Mapping[str, str]) -> dict[str, Any]:
     """
     if not (folder := env.get("RENSHO_BACKUP_DIR")):
         return {}
-    keep = read_int(env, "RENSHO_BACKUP_KEEP", 14, minimum=1)
+    count = read_int(env, "RENSHO_BACKUP_KEEP", 14, minimum=1)
     passphrase = read_secret(env, "RENSHO_BACKUP_PASSPHRASE")
     if passphrase and len(passphrase) < MIN_PASSPHRASE_LENGTH:
         raise InvalidSettingError(
             f"RENSHO_BACKUP_PASSPHRASE must be at least {MIN_PASSPHRASE_LENGTH} characters long."
         )
-    return {"backup_dir": Path(folder).resolve(), "backup_keep": keep, "backup_passphrase": passphrase}
+    return {"backup_dir": Path(folder).resolve(), "backup_keep": count, "backup_passphrase": passphrase}

@@ -10,7 +10,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 PREFIX: Final = "RENSHO_"
 
-_PLAIN: Final = (
+_NON_SECRETS: Final = (
     "BACKUP_DIR", "BACKUP_KEEP", "BASE_URL", "CORRECTION_HOURS", "DATA", "DEMO", "FILES", "FILES_IAM_ROLE",
     "FILES_KEY", "FILES_REGION", "FILES_VIRTUAL_HOSTED", "IDLE_SECONDS", "LOCK_SECONDS", "LOG", "LOG_ORIGIN",
     "LOG_WITNESSES", "MAIL_FROM", "MAIL_INSECURE", "MAIL_OAUTH_CLIENT_ID", "MAIL_OAUTH_TENANT", "MAIL_RATE",
@@ -24,7 +24,7 @@ _SECRETS: Final = (
     "SEAL_PASSPHRASE", "SECRET_KEY_ALSO", "TSA_CERTIFICATE_PASSPHRASE", "TSA_PASSWORD", "TSA_URLS",
 )  # fmt: skip
 SETTING_NAMES: Final = frozenset(
-    PREFIX + name for name in (*_PLAIN, *_SECRETS, *(f"{secret}_FILE" for secret in _SECRETS))
+    PREFIX + name for name in (*_NON_SECRETS, *_SECRETS, *(f"{secret}_FILE" for secret in _SECRETS))
 )
 """Every ``RENSHO_…`` variable that the portal reads."""
 

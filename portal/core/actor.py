@@ -120,6 +120,7 @@ class Actor:
     association. ``factors`` are those used at sign-in, and ``proof`` is the step-up proof for this action.
     ``authority`` is the person's basis for acting, worded as it was recorded with the seat.
     ``grant`` is set if the roles come from a signature request, and limits them to its campaign.
+    ``address`` is the client's IP address.
     """
 
     at: datetime

@@ -29,17 +29,17 @@ def _can_use_stdlib_encoder(value: Any) -> bool:
 
     They differ for floats (§3.2.2.3) and in the order of non-ASCII keys (§3.2.3).
     """
-    kind = type(value)
-    if kind is dict:
+    cls = type(value)
+    if cls is dict:
         for name, item in value.items():
             if not (
                 type(name) is str and name.isascii() and (type(item) is str or _can_use_stdlib_encoder(item))
             ):
                 return False
         return True
-    if kind is list:
+    if cls is list:
         return all(map(_can_use_stdlib_encoder, value))
-    return kind is str or kind is bool or value is None or (kind is int and abs(value) < 2**53)
+    return cls is str or cls is bool or value is None or (cls is int and abs(value) < 2**53)
 
 
 def digest_of(value: Any) -> str:

@@ -21,7 +21,7 @@ class FieldError:
     """One validation error and its location in the input.
 
     ``where`` is either a machine-readable location such as ``line 3, email`` (see
-    `portal.core.i18n.field_labels`) or a ready-made message. ``place`` is the form shown to the user.
+    `portal.core.i18n.field_labels`) or a ready-made message. `location` is the form shown to the user.
     """
 
     where: str | LazyMessage

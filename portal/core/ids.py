@@ -12,9 +12,9 @@ def new_id() -> str:
     Twelve bits hold the fraction of the millisecond (§6.2, method 3), so ids also sort within a millisecond.
     Do not use an id as a secret.
     """
-    milliseconds, rest = divmod(time.time_ns(), 1_000_000)
+    milliseconds, nanoseconds = divmod(time.time_ns(), 1_000_000)
     random = int.from_bytes(os.urandom(8), "big")
     value = (milliseconds & (1 << 48) - 1) << 80
-    value |= 0x7 << 76 | (rest * 4096 // 1_000_000) << 64
+    value |= 0x7 << 76 | (nanoseconds * 4096 // 1_000_000) << 64
     value |= 0b10 << 62 | random & (1 << 62) - 1
     return f"{value:032x}"

@@ -10,21 +10,21 @@ from typing import Final
 VOICED: Final = "\u3099"
 SEMI_VOICED: Final = "\u309a"
 LONG_VOWEL_MARK: Final = "ー"
-_SMALL: Final = dict(zip("ァィゥェォッャュョヮヵヶ", "アイウエオツヤユヨワカケ", strict=True))
-_ROWS: Final = {
+_SMALL_TO_FULL: Final = dict(zip("ァィゥェォッャュョヮヵヶ", "アイウエオツヤユヨワカケ", strict=True))
+_KANA_BY_VOWEL: Final = {
     "ア": "アカサタナハマヤラワ",
     "イ": "イキシチニヒミリヰ",
     "ウ": "ウクスツヌフムユル",
     "エ": "エケセテネヘメレヱ",
     "オ": "オコソトノホモヨロヲ",
 }
-VOWEL_BY_KANA: Final = {kana: vowel for vowel, row in _ROWS.items() for kana in row}
+VOWEL_BY_KANA: Final = {kana: vowel for vowel, row in _KANA_BY_VOWEL.items() for kana in row}
 
 
 def to_katakana(text: str) -> str:
     """Apply NFKC and convert hiragana to katakana."""
-    normal = unicodedata.normalize("NFKC", text)
-    return "".join(chr(ord(c) + 0x60) if "ぁ" <= c <= "ゖ" or c in "ゝゞ" else c for c in normal)
+    normalized = unicodedata.normalize("NFKC", text)
+    return "".join(chr(ord(c) + 0x60) if "ぁ" <= c <= "ゖ" or c in "ゝゞ" else c for c in normalized)
 
 
 def is_kana(char: str) -> bool:
@@ -49,12 +49,12 @@ def iter_kana_sort_keys(text: str) -> Iterable[tuple[str, int, int]]:
         base, marks = decomposed[0], decomposed[1:]
         if unicodedata.category(base) == "Mn" and previous:
             continue  # A stray combining mark; NFKC has composed the others.
-        size = 0 if base == LONG_VOWEL_MARK else 1 if base in _SMALL else 2
+        size = 0 if base == LONG_VOWEL_MARK else 1 if base in _SMALL_TO_FULL else 2
         if base == LONG_VOWEL_MARK and previous in VOWEL_BY_KANA:
             base = VOWEL_BY_KANA[previous]
         elif base == "ヽ" and previous:
             base = previous
-        base = _SMALL.get(base, base)
+        base = _SMALL_TO_FULL.get(base, base)
         kana = is_kana(base)
         yield base if kana else char, size, 1 if VOICED in marks else 2 if SEMI_VOICED in marks else 0
         previous = base if kana else ""
@@ -163,8 +163,8 @@ def romanize(text: str) -> str:
     Spaces and NUL separate words, and are left unchanged.
     """
     latin = text if text.isascii() else _MORA.sub(_romanize_digraph, text).translate(_KANA_TO_ROMAJI)
-    for needed, pattern, sound in _ROMAJI_RULES:
-        if any(substring in latin for substring in needed):
+    for substrings, pattern, sound in _ROMAJI_RULES:
+        if any(substring in latin for substring in substrings):
             latin = pattern.sub(sound, latin)
     for letter in set(latin) - {" ", "\0"}:
         while letter + letter in latin:

@@ -38,7 +38,7 @@ def fold_text(text: str) -> str:
 
 # --- Latin letters ---
 
-_LETTERS: Final = str.maketrans(
+_LATIN_REPLACEMENTS: Final = str.maketrans(
     {"æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "ð": "d", "þ": "th", "ı": "i", "ħ": "h", "ŋ": "ng"}
 )
 
@@ -52,9 +52,9 @@ def fold_latin(text: str) -> str:
 
 def _strip_case_and_accents(text: str) -> str:
     """Remove compatibility forms, case and accents, keeping punctuation and spaces."""
-    normal = unicodedata.normalize("NFKC", text).casefold()
-    plain = unicodedata.normalize("NFKD", normal).translate(_LETTERS)
-    return "".join(c for c in plain if unicodedata.category(c) != "Mn")
+    folded = unicodedata.normalize("NFKC", text).casefold()
+    decomposed = unicodedata.normalize("NFKD", folded).translate(_LATIN_REPLACEMENTS)
+    return "".join(c for c in decomposed if unicodedata.category(c) != "Mn")
 
 
 # --- Kanji ---
@@ -93,9 +93,9 @@ class _WrittenFormTable(dict[int, str | None]):
     """
 
     def __missing__(self, code: int) -> str | None:
-        text, before = chr(code), ""
-        while text != before:
-            before, text = text, "".join(_fold_char(char) for char in text)
+        text, previous = chr(code), ""
+        while text != previous:
+            previous, text = text, "".join(_fold_char(char) for char in text)
         self[code] = text or None
         return self[code]
 
@@ -115,12 +115,12 @@ _REPEAT_MARKS: Final = re.compile(r"([^\0])([ーヽ々]+)")
 
 def _expand_repeat_marks(match: re.Match[str]) -> str:
     """Replace long vowel marks and iteration marks with the characters they represent."""
-    char, out = match[1], [match[1]]
+    char, chars = match[1], [match[1]]
     for mark in match[2]:
         repeats = (mark == "ヽ" and is_kana(char)) or (mark == "々" and not is_kana(char))
         char = VOWEL_BY_KANA.get(char, mark) if mark == LONG_VOWEL_MARK else char if repeats else mark
-        out.append(char)
-    return "".join(out)
+        chars.append(char)
+    return "".join(chars)
 
 
 def to_written_forms(text: str) -> tuple[str, ...]:
@@ -159,8 +159,8 @@ def to_phonetic_forms(text: str) -> tuple[str, ...]:
     ``カドカワ`` and ``Kadokawa`` both give ``kadokawa``. Hepburn and Kunrei spellings match, with or without
     macrons: Ōtsū, Ootsuu, Otu and オオツウ all give ``otu``.
     """
-    spelt = _fold_case_and_width(text)
-    return tuple(filter(None, map(_romanize_cached, _PHONETIC_RUN.findall(spelt.translate(_SPELLING)))))
+    folded = _fold_case_and_width(text)
+    return tuple(filter(None, map(_romanize_cached, _PHONETIC_RUN.findall(folded.translate(_SPELLING)))))
 
 
 # --- Search ---
@@ -185,9 +185,9 @@ def build_search_texts(columns: Sequence[Sequence[str]]) -> list[str]:
     Each column is normalized as one long string, which is about four times faster.
     """
     filled_columns = [column for column in columns if any(column)]
-    normal = [_fold_case_and_width(_SEPARATOR.join(column)) for column in filled_columns]
-    written = [_column_to_written_forms(text) for text in normal]
-    phonetic = [_column_to_phonetic_forms(text) for text in normal]
+    folded = [_fold_case_and_width(_SEPARATOR.join(column)) for column in filled_columns]
+    written = [_column_to_written_forms(text) for text in folded]
+    phonetic = [_column_to_phonetic_forms(text) for text in folded]
     return ["\n".join(filter(None, dict.fromkeys(row))) for row in zip(*written, *phonetic, strict=True)] or [
         "" for _ in (columns[0] if columns else ())
     ]
@@ -198,15 +198,15 @@ _NON_PHONETIC_RUN: Final = re.compile(r"[^a-zァ-ヺーヽヾ\0]+")
 _COLUMN_SPELLING: Final = _SpellingTable({0: _SEPARATOR})
 
 
-def _column_to_written_forms(normal: str) -> list[str]:
-    folded = normal.translate(_COLUMN_WRITTEN_FORMS)
-    return _split_column(_REPEAT_MARKS.sub(_expand_repeat_marks, folded))
+def _column_to_written_forms(folded: str) -> list[str]:
+    written = folded.translate(_COLUMN_WRITTEN_FORMS)
+    return _split_column(_REPEAT_MARKS.sub(_expand_repeat_marks, written))
 
 
-def _column_to_phonetic_forms(normal: str) -> list[str]:
-    if not to_phonetic_forms("".join(set(normal))):
-        return [""] * (normal.count(_SEPARATOR) + 1)  # Only kanji or digits.
-    phonetic = romanize(_NON_PHONETIC_RUN.sub(" ", normal.translate(_COLUMN_SPELLING)))
+def _column_to_phonetic_forms(folded: str) -> list[str]:
+    if not to_phonetic_forms("".join(set(folded))):
+        return [""] * (folded.count(_SEPARATOR) + 1)  # Only kanji or digits.
+    phonetic = romanize(_NON_PHONETIC_RUN.sub(" ", folded.translate(_COLUMN_SPELLING)))
     return _split_column(phonetic)
 
 
@@ -237,11 +237,11 @@ def parse_search_query(text: str) -> tuple[tuple[str, ...], ...]:
     words: dict[tuple[str, ...], None] = {}
     for word in unicodedata.normalize("NFKC", text).split():
         written = to_written_forms(word)
-        spelt = unicodedata.normalize("NFKC", word.casefold()).translate(_SPELLING)
+        folded = unicodedata.normalize("NFKC", word.casefold()).translate(_SPELLING)
         # A one-letter phonetic form (from "aa" or "ooo") would match almost everything.
         phonetic = (
             [form for form in to_phonetic_forms(word) if len(form) > 1]
-            if _PHONETIC_RUN.fullmatch(spelt)
+            if _PHONETIC_RUN.fullmatch(folded)
             else []
         )
         if written:
@@ -255,17 +255,17 @@ def matches_search(found: str, words: SearchTerms) -> bool:
 
 
 def rank_search_match(found: str, words: SearchTerms) -> int:
-    """Rank a match, lowest first: 0 an entire line, 1 whole words, 2 word prefixes, 3 substrings."""
-    typed = [frozenset(word) for word in words]
+    """Rank the search text *found*: 0 an entire line (best), 1 whole words, 2 prefixes, 3 substrings."""
+    terms = [frozenset(word) for word in words]
     lines = [line.split() for line in found.splitlines()]
     if any(
-        len(line) == len(typed) and all(token in word for token, word in zip(line, typed, strict=True))
+        len(line) == len(terms) and all(token in word for token, word in zip(line, terms, strict=True))
         for line in lines
     ):
         return 0
     tokens = {token for line in lines for token in line}
     worst = 1
-    for forms in typed:
+    for forms in terms:
         if tokens & forms:
             continue
         is_prefix = any(token.startswith(form) for token in tokens for form in forms)
@@ -290,21 +290,21 @@ def find_match_spans(text: str, words: SearchTerms) -> list[tuple[int, int]]:
             spans += hits
             if hits:
                 break
-    joined: list[tuple[int, int]] = []
+    merged: list[tuple[int, int]] = []
     for start, end in sorted(spans):
-        if joined and start <= joined[-1][1]:
-            joined[-1] = (joined[-1][0], max(end, joined[-1][1]))
+        if merged and start <= merged[-1][1]:
+            merged[-1] = (merged[-1][0], max(end, merged[-1][1]))
         else:
-            joined.append((start, end))
-    return joined
+            merged.append((start, end))
+    return merged
 
 
 def _fold_with_offsets(text: str) -> tuple[str, list[int]]:
     """Return the written form of *text*, with spaces, and the source offset of each character."""
     folded, offsets = "", list[int]()
     for offset, char in enumerate(text):
-        normal = _fold_case_and_width(char)
-        piece = normal.translate(_WRITTEN_FORMS)
+        normalized = _fold_case_and_width(char)
+        piece = normalized.translate(_WRITTEN_FORMS)
         if piece in {LONG_VOWEL_MARK, "ヽ", "々"} and folded:
             piece = _REPEAT_MARKS.sub(_expand_repeat_marks, folded[-1] + piece)[1:]
         folded += piece

@@ -83,9 +83,9 @@ def compute_demand_statuses(
     return tuple(_compute_status(demand, ordered, today) for demand in demands)
 
 
-def _compute_status(demand: Demand, ordered: Sequence[AssessedResponse], today: date | None) -> DemandStatus:
+def _compute_status(demand: Demand, answers: Sequence[AssessedResponse], today: date | None) -> DemandStatus:
     assessment, answered_at = Assessment.unanswered, None
-    for answer in ordered:
+    for answer in answers:
         assessed = answer.assessed.get(demand.number, Assessment.unanswered)
         if assessed is not Assessment.unanswered:
             assessment, answered_at = assessed, answer.received_at

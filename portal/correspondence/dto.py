@@ -107,7 +107,7 @@ class IssueCorrespondence:
 
     @property
     def is_delivered(self) -> bool:
-        """Whether the letter has been sent to its recipient, and is not known to have come back."""
+        """Whether the letter has been sent to its recipient, and is not known to have failed."""
         sent = {DeliveryState.dispatched, DeliveryState.confirmed}
         return any(delivery.state in sent and not delivery.is_copy for delivery in self.deliveries)
 
@@ -145,8 +145,8 @@ class CorrespondenceView:
     """The access level that the campaign gives its members."""
 
 
-def _build_attachment(name: str | None, digest: str | None, sight: MemberAccess) -> Attachment | None:
-    return Attachment(name or digest, digest) if digest and sight is MemberAccess.files else None
+def _build_attachment(name: str | None, digest: str | None, access: MemberAccess) -> Attachment | None:
+    return Attachment(name or digest, digest) if digest and access is MemberAccess.files else None
 
 
 def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberAccess.files) -> DeliveryView:

@@ -26,11 +26,11 @@ DELETED: Final = "deleted from the outbox"
 
 def _select_outdated() -> sa.Select[Delivery]:
     message_state = outbox.select_message_state(Delivery.message_key)
-    has_left = Delivery.state.in_([DeliveryState.dispatched, DeliveryState.test_inbox])
+    was_sent = Delivery.state.in_([DeliveryState.dispatched, DeliveryState.test_inbox])
     return sa.select(Delivery).where(
         sa.or_(
             sa.and_(Delivery.state == DeliveryState.queued, message_state.is_distinct_from("queued")),
-            sa.and_(has_left, message_state == "bounced"),
+            sa.and_(was_sent, message_state == "bounced"),
         )
     )
 

@@ -23,8 +23,8 @@ from portal.correspondence.demand_status import Assessment, Demand
 from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.web.forms import Form, StepUpForm, validate_year
 
-_ADDRESS_LIST = {"inputmode": "email", "autocapitalize": "off", "spellcheck": "false"}
-_MINUTES = ["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S"]
+_EMAIL_LIST_ATTRS = {"inputmode": "email", "autocapitalize": "off", "spellcheck": "false"}
+_TIME_FORMATS = ["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S"]
 """WTForms' own formats, reordered so that a prefilled time is shown without seconds."""
 CHANNEL_LABELS: dict[str, Any] = {
     DeliveryChannel.post: _l("Post"),
@@ -46,8 +46,8 @@ ASSESSMENT_LABELS: dict[str, Any] = {
 class LetterEmailForm(Form):
     """Email a letter to its recipient."""
 
-    to = StringField(_l("To"), [InputRequired(), Length(max=4_000)], render_kw=_ADDRESS_LIST)
-    cc = StringField(_l("Cc (optional)"), [Length(max=4_000)], render_kw=_ADDRESS_LIST)
+    to = StringField(_l("To"), [InputRequired(), Length(max=4_000)], render_kw=_EMAIL_LIST_ATTRS)
+    cc = StringField(_l("Cc (optional)"), [Length(max=4_000)], render_kw=_EMAIL_LIST_ATTRS)
     subject = StringField(_l("Subject"), [InputRequired()])
     note = TextAreaField(_l("Cover note"), [InputRequired()])
     seen = HiddenField()
@@ -57,7 +57,7 @@ class LetterEmailForm(Form):
 class DispatchForm(Form):
     """Record that a prepared delivery was sent."""
 
-    at = DateTimeLocalField(_l("Dispatch date"), [InputRequired(), validate_year], format=_MINUTES)
+    at = DateTimeLocalField(_l("Dispatch date"), [InputRequired(), validate_year], format=_TIME_FORMATS)
     tracking = StringField(_l("Tracking number"), [Optional(), Length(max=200)])
     slip = FileField(_l("Proof of dispatch (postal receipt, sent email or screenshot)"))
 

@@ -1,4 +1,4 @@
-"""Inquiries: a member's own claim about an output, which staff forward and answer.
+"""Inquiries: a member's complaint about a product's output, which staff forward and answer.
 
 An inquiry and its exhibits are never visible to other members.
 """
@@ -93,7 +93,7 @@ def raise_inquiry(
 
 
 def reassign_inquiries(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """Reassign a duplicate member's inquiries during a merge, so that the answers still reach it.
+    """Move the inquiries of the duplicate *twin_id* to *kept_id* in a merge, so that answers still reach it.
 
     Called by `portal.dashboard.member_merge` after its checks.
     """

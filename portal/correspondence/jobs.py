@@ -1,4 +1,4 @@
-"""The job that records what became of emailed letters, and the user task that exports a case file."""
+"""The job that records the outcome of emailed letters, and the background task that exports a case file."""
 
 from __future__ import annotations
 

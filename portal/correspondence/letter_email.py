@@ -1,7 +1,7 @@
 """Email an issued letter to its recipient.
 
 Every address gets its own copy of one email, with the same To and Cc headers, so that a refusal or a bounce
-concerns exactly one delivery. `portal.correspondence.email_outcomes` records what becomes of each copy.
+concerns exactly one delivery. `portal.correspondence.email_outcomes` records the outcome of each copy.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ _MAX_SUBJECT_LENGTH: Final = 500
 
 @dataclass(frozen=True)
 class LetterEmail:
-    """What staff write. An item of ``to`` or ``cc`` may hold several addresses. None selects the default."""
+    """An email from staff. An item of ``to`` or ``cc`` may hold several addresses. None means the default."""
 
     to: Sequence[str]
     cc: Sequence[str] = ()
@@ -69,7 +69,10 @@ class Enclosure:
 
 @dataclass(frozen=True)
 class EmailDraft:
-    """The email that the portal proposes for a letter, and whatever prevents sending it."""
+    """The email that the portal proposes for a letter, and whatever prevents sending it.
+
+    ``earlier`` holds the letter's existing deliveries, oldest first.
+    """
 
     issue: IssueView
     language: str
@@ -106,11 +109,11 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
     record = issue.editions[0].projection
     language = match_language(record.get("prevails") or record["languages"][0]) or SOURCE_LANGUAGE
     supplements = [
-        later
-        for later in letters.list_campaign_issues(session, issue.campaign_id)
-        if later.reference in addenda.active_supplements
+        supplement
+        for supplement in letters.list_campaign_issues(session, issue.campaign_id)
+        if supplement.reference in addenda.active_supplements
     ]
-    earlier = session.scalars(sa.select(Delivery).where(Delivery.issue_id == issue_id).order_by(Delivery.id))
+    rows = session.scalars(sa.select(Delivery).where(Delivery.issue_id == issue_id).order_by(Delivery.id))
     subject = msg(
         "%(subject)s (%(reference)s)",
         subject=multilingual_message(record["subject"]),
@@ -124,7 +127,7 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
         subject=subject.render(language),
         note=_build_cover_note(record, addenda, language),
         enclosures=tuple(map(_build_enclosure, (issue, *supplements))),
-        earlier=tuple(build_delivery_view(act, row) for row in earlier),
+        earlier=tuple(build_delivery_view(act, row) for row in rows),
         is_rehearsal=record["rehearsal"] or settings.rehearsal,
         has_mail_server=settings.mail != "inbox",
     )

@@ -92,10 +92,10 @@ def _fit_text(text: str, family: FontFamily, size: int, max_lines: int) -> list[
     lines = wrap_to_width(text, family, size, _TEXT_WIDTH)
     if len(lines) <= max_lines:
         return lines
-    last = split_clusters(lines[max_lines - 1])
-    while family.width("".join([*last, "…"])) * size / 1000 > _TEXT_WIDTH:
-        last.pop()
-    return [*lines[: max_lines - 1], "".join(last).rstrip() + "…"]
+    clusters = split_clusters(lines[max_lines - 1])
+    while family.width("".join([*clusters, "…"])) * size / 1000 > _TEXT_WIDTH:
+        clusters.pop()
+    return [*lines[: max_lines - 1], "".join(clusters).rstrip() + "…"]
 
 
 def _draw_lines(

@@ -110,8 +110,8 @@ def get_correspondence(
     require_permission(act, Permission.correspondence_read)
     require_participant(session, act, campaign_id)
     issues = letters.list_campaign_issues(session, campaign_id)
-    allowed = get_member_access(session, campaign_id)
-    access = allowed if act.member_id else MemberAccess.files
+    member_access = get_member_access(session, campaign_id)
+    access = member_access if act.member_id else MemberAccess.files
     return CorrespondenceView(
         campaign_id,
         tuple(
@@ -120,25 +120,25 @@ def get_correspondence(
             if issue.state in _SEALED_STATES
         ),
         list_campaign_inquiries(session, act, campaign_id),
-        allowed,
+        member_access,
     )
 
 
 def _build_issue_correspondence(
-    session: Session, act: Actor, issue: IssueView, today: date | None, sight: MemberAccess
+    session: Session, act: Actor, issue: IssueView, today: date | None, access: MemberAccess
 ) -> IssueCorrespondence:
     query = _select_deliveries(act).where(Delivery.issue_id == issue.id)
     deliveries = session.scalars(query.order_by(Delivery.prepared_at, Delivery.id)).all()
     rows = session.scalars(
         sa.select(Response).where(Response.issue_id == issue.id).order_by(Response.received_at, Response.id)
     )
-    responses = tuple(build_response_view(row, sight) for row in rows)
+    responses = tuple(build_response_view(row, access) for row in rows)
     answers = [AssessedResponse(response.received_at, response.assessed) for response in responses]
     statuses = demand_status.compute_demand_statuses(_get_demands(issue), answers, today)
-    if sight is MemberAccess.standing:
+    if access is MemberAccess.standing:
         return IssueCorrespondence(issue, (), (), statuses)
     return IssueCorrespondence(
-        issue, tuple(build_delivery_view(act, row, sight) for row in deliveries), responses, statuses
+        issue, tuple(build_delivery_view(act, row, access) for row in deliveries), responses, statuses
     )
 
 
@@ -247,12 +247,12 @@ def dispatch_delivery(
     The evidence is the carrier's tracking number or *slip*, a proof of dispatch. Raise `ValidationError` if
     there is neither.
     """
-    sent = _dispatch(session, act, delivery_id=delivery_id, at=at, tracking=tracking, slip=slip)
-    if sent.slip is None and sent.tracking is None:
+    delivery = _dispatch(session, act, delivery_id=delivery_id, at=at, tracking=tracking, slip=slip)
+    if delivery.slip is None and delivery.tracking is None:
         raise ValidationError(
             [FieldError("tracking", msg("Enter a tracking number or upload proof of dispatch."))]
         )
-    return sent
+    return delivery
 
 
 def record_delivery(session: Session, act: Actor, *, issue_id: str, sent: ManualDelivery) -> DeliveryView:

@@ -20,8 +20,8 @@ _QUOTED_NAME: Final = re.compile(r'"[^"@]*"(?=\s*<)')
 _NAMED_ADDRESS: Final = re.compile(r"[^<>@]*<([^<>\s]+)>")
 
 
-def _build_field_error(where: str, sentence: LazyMessage) -> ValidationError:
-    return ValidationError([FieldError(where, sentence)])
+def _build_field_error(field: str, message: LazyMessage) -> ValidationError:
+    return ValidationError([FieldError(field, message)])
 
 
 def validate_required_text(where: str, given: str, longest: int = _MAX_LENGTH) -> str:

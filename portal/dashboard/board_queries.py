@@ -77,7 +77,7 @@ def query_order(campaign_id: str, letter_id: str, round_id: str, since: datetime
     """Select only what is needed to order the table of companies, in order of invitation.
 
     ``is_suspect`` marks a member whose link is locked, or one of whose addresses any email has failed to
-    reach *since*. Whether its latest email failed takes more work to find out.
+    reach after *since*. This is cheaper than checking whether its latest email failed.
     """
     invited, member = campaigns.select_participants(campaign_id), select_member_names()
     undelivered = select_undelivered_addresses(since)

@@ -31,7 +31,7 @@ from portal.works.views import charts
 
 
 def build_campaign_charts(found: CampaignStats, now: datetime) -> dict[str, ChartFigure]:
-    """Return all of a campaign's charts by name, in page order."""
+    """Return all of a campaign's charts by name, in page order. *found* holds its statistics."""
     works_charts = (
         (charts.build_kind_year_chart(found.works), build_territory_chart(found.works, found.bases))
         if found.campaign.collects_works
@@ -83,11 +83,11 @@ def build_quorum_chart(vote: VoteStats | None) -> ChartFigure:
 
 
 def _build_meters(
-    now: Sequence[ConditionResult], best: Sequence[ConditionResult], depth: int = 0
+    current: Sequence[ConditionResult], best: Sequence[ConditionResult], depth: int = 0
 ) -> list[QuorumMeter]:
     """Flatten the conditions into meters, with each one's parts indented below it."""
     meters = []
-    for condition, best_case in zip(now, best, strict=True):
+    for condition, best_case in zip(current, best, strict=True):
         is_exceeded = condition.have > condition.need and condition.kind != "declines_at_most"
         template = gettext("%(have)s (%(need)s required)") if is_exceeded else gettext("%(have)s of %(need)s")
         text = template % {"have": condition.have, "need": condition.need}
@@ -200,14 +200,14 @@ def build_tally_chart(tally: Tally) -> ChartFigure:
 
 
 def build_territory_chart(found: WorksStatistics, bases: Mapping[str, int]) -> ChartFigure:
-    """Map the territories in which rights are claimed, and the countries of the members."""
+    """Map the territories in which rights are claimed, and the members in each country (*bases*)."""
     title = gettext("Territories")
     rows = [
         (format_country(code), found.territories.get(code, 0), bases.get(code, 0))
         for code in {*found.territories, *bases}
     ]
     rows.sort(key=lambda row: (-row[1], -row[2], row[0]))
-    top_territories = ", ".join(f"{name} {n}" for name, n, _ in rows[:10] if n)
+    top_territories = ", ".join(f"{name} {count}" for name, count, _ in rows[:10] if count)
     labels = ChartLabels(
         "territories", title, gettext("Works by territory: %(list)s", list=top_territories or "0")
     )
@@ -226,7 +226,7 @@ def build_territory_chart(found: WorksStatistics, bases: Mapping[str, int]) -> C
 
 def _build_map_note(works: WorksStatistics, bases: Mapping[str, int]) -> str:
     """Return the map's note: what the symbols mean, and what is not drawn."""
-    worldwide, silent = works.worldwide, works.silent
+    worldwide, unspecified = works.worldwide, works.silent
     missing = sum(not maps.is_on_map(code) for code in {*works.territories, *bases})
     notes = [
         gettext(
@@ -239,7 +239,9 @@ def _build_map_note(works: WorksStatistics, bases: Mapping[str, int]) -> str:
             worldwide,
         ),
         ngettext(
-            "%(num)s work has no territory specified.", "%(num)s works have no territory specified.", silent
+            "%(num)s work has no territory specified.",
+            "%(num)s works have no territory specified.",
+            unspecified,
         ),
         ngettext(
             "%(num)s territory is not shown on the map.",
@@ -247,7 +249,7 @@ def _build_map_note(works: WorksStatistics, bases: Mapping[str, int]) -> str:
             missing,
         ),
     ]
-    relevant = [note for note, n in zip(notes, (1, worldwide, silent, missing), strict=True) if n]
+    relevant = [note for note, n in zip(notes, (1, worldwide, unspecified, missing), strict=True) if n]
     return ("" if current_language() == "ja" else " ").join(relevant)
 
 
@@ -278,12 +280,12 @@ def build_stage_chart(found: CampaignStats) -> ChartFigure:
 
 
 def build_timeline_chart(found: Sequence[CampaignEvent]) -> ChartFigure:
-    """Chart the campaign's timeline. Identical events on the same day are drawn once."""
+    """Chart the events in *found* as a timeline. Identical events on the same day are drawn once."""
     title = gettext("Timeline")
     events: list[TimelineEvent] = []
     for item in found:
         when, text = _format_date(item.at), item.what.render(current_language())
-        if not any((other.when, other.text) == (when, text) for other in events):
+        if not any((event.when, event.text) == (when, text) for event in events):
             events.append(TimelineEvent(item.at, when, text))
     labels = ChartLabels("timeline", title, ". ".join(f"{item.when}: {item.text}" for item in events))
     return ChartFigure(

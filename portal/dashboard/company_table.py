@@ -70,17 +70,17 @@ def load_rows(
     session: Session, act: Actor, status: CampaignStatus, listing: TableListing
 ) -> tuple[TableListing, tuple[CompanyRow, ...]]:
     """Return the rows that *listing* selects, and the listing with its page counts."""
-    spec, wanted, loaded = listing.spec, listing.wanted, None
-    if wanted.sort == spec.sort and not (wanted.filtered or wanted.descending):
-        loaded = load_default_page(session, act, status, page=wanted.page, size=spec.size)
+    spec, query, loaded = listing.spec, listing.wanted, None
+    if query.sort == spec.sort and not (query.filtered or query.descending):
+        loaded = load_default_page(session, act, status, page=query.page, size=spec.size)
     if loaded is None:
         board, all_contacts = load_all_companies(session, act, status)
-        loaded = filters.select_board_page(spec, wanted, board, all_contacts), all_contacts
+        loaded = filters.select_board_page(spec, query, board, all_contacts), all_contacts
     page, contacts = loaded
     ids, round_ = tuple(line.member_id for line in page.rows), status.round
     latest = tally.get_latest_answers(session, round_.id) if round_ else {}  # Status has loaded them already.
     answers = {line.member_id: latest[line.member_id] for line in page.rows if line.answered_at}
-    added = overview.get_late_additions(session, round_.id) if round_ else {}
+    added_at = overview.get_late_additions(session, round_.id) if round_ else {}
     campaign = status.campaign
     submissions = (
         works.get_latest_submissions_for(session, campaign.id, ids) if campaign.collects_works else {}
@@ -94,7 +94,7 @@ def load_rows(
             contacts[member_id],
             filters.ANSWER_LABELS[filters.get_answer(line, contacts[member_id])],
             answers.get(member_id),
-            added.get(member_id),
+            added_at.get(member_id),
             submissions.get(member_id),
             member_id in unsigned,
         )
@@ -129,13 +129,13 @@ def load_default_page(
     if _list_planned(session, status):
         return None
     ids, suspects = _order_by_answer(session, act, status)
-    page, pages, first = get_page_bounds(len(ids), page, size)
+    page, pages, offset = get_page_bounds(len(ids), page, size)
     # Each suspect that turns out to have a problem moves to the top, and other rows down by one place.
-    wanted = tuple(sorted({*suspects, *ids[max(0, first - len(suspects)) : first + size]}))
-    lines = {line.member_id: line for line in progress.load_board_rows(session, act, status, wanted)}
+    needed_ids = tuple(sorted({*suspects, *ids[max(0, offset - len(suspects)) : offset + size]}))
+    lines = {line.member_id: line for line in progress.load_board_rows(session, act, status, needed_ids)}
     contacts = get_last_contacts(session, act, _to_board(status, ()), tuple(lines.values()))
     ids.sort(key=lambda member_id: member_id not in contacts or not contacts[member_id].has_problem)
-    rows = tuple(lines[member_id] for member_id in ids[first : first + size])
+    rows = tuple(lines[member_id] for member_id in ids[offset : offset + size])
     return TablePage(rows, page, pages, len(ids)), contacts
 
 
@@ -143,10 +143,10 @@ def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tu
     """Return the members' ids by answer and then by name, and those that may have a delivery problem."""
     letter_id, round_id = status.letter.id if status.letter else "", status.round.id if status.round else ""
     omitted = _get_omitted_ids(session, status)
-    found = board_queries.query_order(
+    all_rows = board_queries.query_order(
         session, status.campaign.id, letter_id, round_id, status.campaign.created_at
     )
-    rows = [row for row in found if row.id not in omitted]
+    rows = [row for row in all_rows if row.id not in omitted]
     if status.round:
         reader = tally.get_answer_reader(session, round_id, status.round.counted_at(act.at))
         asked_ids = {row.id for row in rows if row.on_roll}
@@ -166,13 +166,13 @@ def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:
         return set(status.letter.supplements.signed)
     if not (status.issue and status.round):
         return set()
-    late = {
+    late_ids = {
         line.member_id
         for letter_id in list_supplement_ids(session, status.campaign.id, status.issue.reference)
         for view in list_letter_rounds(session, letter_id)
         for line in get_roll(session, view.id)
     }
-    return late and late - {line.member_id for line in get_roll(session, status.round.id)}
+    return late_ids and late_ids - {line.member_id for line in get_roll(session, status.round.id)}
 
 
 def _to_board(status: CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:

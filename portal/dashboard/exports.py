@@ -74,12 +74,15 @@ EXHIBIT_COLUMNS: Final = (
 def write_board_csv(
     lines: Iterable[BoardRow], heard: Mapping[str, LastContact], *, with_works: bool = True
 ) -> bytes:
-    """Return the board's *lines* as CSV, with each member's progress, last contact, signers and answer."""
+    """Return the board's *lines* as CSV, with each member's progress, last contact, signers and answer.
+
+    *heard* maps each member id to its last contact.
+    """
     rows: list[list[str | int]] = []
     for line in lines:
         contact = heard[line.member_id]
         names = [line.names.get(code, "") for code in ("en", "ja")]
-        reminded = contact.reminders[-1].at if contact.reminders else None
+        reminded_at = contact.reminders[-1].at if contact.reminders else None
         rows.append(
             [
                 *names,
@@ -92,7 +95,7 @@ def write_board_csv(
                 contact.code,
                 " ".join(contact.lost),
                 len(contact.reminders),
-                _format_time(reminded),
+                _format_time(reminded_at),
                 "; ".join(signer.name for signer in contact.signers),
                 "; ".join(signer.email for signer in contact.signers),
                 "; ".join(signer.email_state or "" for signer in contact.signers),
@@ -109,7 +112,7 @@ def _format_time(at: datetime | None) -> str:
 
 
 def write_exhibits_csv(found: Iterable[evidence.ExhibitView]) -> bytes:
-    """Return the exhibits' details as CSV, without their files."""
+    """Return the details of the exhibits in *found* as CSV, without their files."""
     lines: list[list[str | int]] = [
         [
             exhibit.number,

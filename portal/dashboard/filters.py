@@ -89,9 +89,12 @@ def build_board_spec(board: CampaignBoard, language: str) -> TableSpec:
     spec = build_table_spec(board)
     states = tuple((state.value, label.render(language)) for state, (label, _tone) in PROGRESS_LABELS.items())
     categories = tuple((value, get_category_label(value)) for value in board.sums.categories)
-    more = TableFilter("state", msg("Progress"), states), TableFilter("category", msg("Category"), categories)
-    columns = (*spec.columns, *(TableColumn(choice.name, choice.label) for choice in more))
-    return replace(spec, columns=columns, sort="name", choices=(*spec.choices, *more))
+    extra = (
+        TableFilter("state", msg("Progress"), states),
+        TableFilter("category", msg("Category"), categories),
+    )
+    columns = (*spec.columns, *(TableColumn(filter_.name, filter_.label) for filter_ in extra))
+    return replace(spec, columns=columns, sort="name", choices=(*spec.choices, *extra))
 
 
 def select_board_page(

@@ -1,4 +1,4 @@
-"""The user task that exports a campaign's tables."""
+"""The background task that exports a campaign's tables."""
 
 from __future__ import annotations
 

@@ -71,7 +71,7 @@ class LastContact:
     """The latest email to a member's people, or the member's latest action. ``at`` is None without either.
 
     ``lost`` lists the email addresses whose latest message was not delivered. ``reminders`` are those sent
-    for the current round.
+    for the current round. ``what`` is the label of the email or action.
     """
 
     at: datetime | None
@@ -102,16 +102,18 @@ def get_last_contacts(
     lines = board.lines if lines is None else lines
     member_ids = tuple(line.member_id for line in lines)
     seats = members.get_active_seats_by_member(session, member_ids)
-    sent = _get_latest_messages(session, board, seats)
+    messages = _get_latest_messages(session, board, seats)
     signers = _get_signers(session, board, member_ids, seats)
-    reminded = signoffs.get_reminder_history(session, board.round.id) if board.round else {}
-    written = query_contributions(session, board.letter.id) if board.letter else ()
-    contributions = {row.member_id: row for row in written}
+    history = signoffs.get_reminder_history(session, board.round.id) if board.round else {}
+    rows = query_contributions(session, board.letter.id) if board.letter else ()
+    contributions = {row.member_id: row for row in rows}
     contacts = {}
     for line in lines:
         own_signers = signers.get(line.member_id, ())
-        mails = {seat.email: sent[seat.id] for seat in seats.get(line.member_id, ()) if seat.id in sent}
-        reminders, contribution = reminded.get(line.member_id, ()), contributions.get(line.member_id)
+        mails = {
+            seat.email: messages[seat.id] for seat in seats.get(line.member_id, ()) if seat.id in messages
+        }
+        reminders, contribution = history.get(line.member_id, ()), contributions.get(line.member_id)
         is_consulted = board.circulation and not board.round and line.takes_part is not False
         contacts[line.member_id] = LastContact(
             *_find_last_event(
@@ -129,13 +131,13 @@ def _list_undelivered(
     signers: Iterable[Signer], mails: Mapping[str, outbox.LatestMessage]
 ) -> tuple[str, ...]:
     """Return the addresses that the latest email, or the latest request, did not reach."""
-    lost = {email for email, mail in mails.items() if mail.state in UNDELIVERED_STATES}
+    failed = {email for email, mail in mails.items() if mail.state in UNDELIVERED_STATES}
     for signer in signers:
         if signer.is_undelivered:
-            lost.add(signer.email)
-        elif signer.email in lost and signer.emailed_at and signer.emailed_at > mails[signer.email].at:
-            lost.remove(signer.email)
-    return tuple(sorted(lost))
+            failed.add(signer.email)
+        elif signer.email in failed and signer.emailed_at and signer.emailed_at > mails[signer.email].at:
+            failed.remove(signer.email)
+    return tuple(sorted(failed))
 
 
 def _find_last_event(
@@ -168,7 +170,7 @@ def _describe_email(template: str) -> LazyMessage:
 def _get_latest_messages(
     session: Session, board: CampaignBoard, seats: _SeatsByMember, templates: tuple[str, ...] = ()
 ) -> Mapping[str, outbox.LatestMessage]:
-    seat_ids = tuple(seat.id for own in seats.values() for seat in own)
+    seat_ids = tuple(seat.id for member_seats in seats.values() for seat in member_seats)
     return outbox.get_latest_campaign_messages(
         session, board.campaign.id, since=board.campaign.created_at, seat_ids=seat_ids, templates=templates
     )
@@ -178,19 +180,19 @@ def _get_signers(
     session: Session, board: CampaignBoard, member_ids: tuple[str, ...], seats: _SeatsByMember
 ) -> Mapping[str, tuple[Signer, ...]]:
     """Return `LastContact.signers` by member id."""
-    requested = query_signers(session, board.letter.id, member_ids) if board.letter else ()
+    requests = query_signers(session, board.letter.id, member_ids) if board.letter else ()
     signers = {
-        row.member_id: [replace(_to_signer(row), has_link=True, is_locked=row.is_locked)] for row in requested
+        row.member_id: [replace(_to_signer(row), has_link=True, is_locked=row.is_locked)] for row in requests
     }
     users = {
         member_id: choose_signing_users(people)
         for member_id, people in seats.items()
         if member_id not in signers
     }
-    sent = _get_latest_messages(session, board, seats, _REQUEST_TEMPLATES)
+    messages = _get_latest_messages(session, board, seats, _REQUEST_TEMPLATES)
     for member_id, people in users.items():
         for seat in people:
-            state = get_email_state(mail.id, mail.state) if (mail := sent.get(seat.id)) else None
+            state = get_email_state(mail.id, mail.state) if (mail := messages.get(seat.id)) else None
             signers.setdefault(member_id, []).append(Signer(seat.person_name, seat.email, state))
     without_signer = tuple(member_id for member_id in member_ids if member_id not in signers)
     for row in query_invitees(session, without_signer):

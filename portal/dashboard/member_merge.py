@@ -31,7 +31,7 @@ from portal.works import member_merge as works_member_merge
 
 @dataclass(frozen=True)
 class MergePreview:
-    """The effect of merging the duplicate entry ``twin`` into ``kept``."""
+    """The effect of merging the duplicate entry ``twin`` into ``kept``. ``moving`` is the combined plan."""
 
     kept: registry.MemberView
     twin: registry.MemberView
@@ -53,17 +53,17 @@ def preview_member_merge(session: Session, act: Actor, *, kept_id: str, twin_id:
 
 
 def _build_preview(session: Session, act: Actor, kept_id: str, twin_id: str) -> MergePreview:
-    survivor, twin = registry.load_member(session, kept_id), registry.load_member(session, twin_id)
+    survivor, duplicate = registry.load_member(session, kept_id), registry.load_member(session, twin_id)
     ids = {"twin_id": twin_id, "kept_id": kept_id}
-    pair = members_member_merge.plan_registry_merge(session, **ids)
+    registry_plan = members_member_merge.plan_registry_merge(session, **ids)
     if kept_id == twin_id:
-        return MergePreview(survivor, twin, pair)
+        return MergePreview(survivor, duplicate, registry_plan)
     return MergePreview(
         survivor,
-        twin,
+        duplicate,
         combine_merge_plans(
             (
-                pair,
+                registry_plan,
                 MergePlan(moves=tuple(_describe_sso_providers(session, twin_id))),
                 member_merge.plan_participation_merge(session, **ids),
                 works_member_merge.plan_works_merge(session, act, **ids),

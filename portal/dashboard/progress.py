@@ -167,7 +167,10 @@ class CampaignBoard(CampaignStatus):
 
 @dataclass(frozen=True)
 class MemberChecklist:
-    """A member's status in a campaign. ``answered`` counts its comments that have received an answer."""
+    """A member's status in a campaign. ``own`` is its participation.
+
+    ``answered`` counts its comments that have received an answer.
+    """
 
     campaign: campaigns.CampaignView
     own: campaigns.Participant
@@ -222,13 +225,13 @@ def _choose_letter(session: Session, candidates: Sequence[drafting.LetterView]) 
 
 def _is_vote_in_progress(session: Session, letter_id: str) -> bool:
     """Return True if the letter's vote is open, or carried but the letter is not yet issued."""
-    last = max(
+    last_round = max(
         signoffs.list_letter_rounds(session, letter_id), key=lambda round_: round_.number, default=None
     )
-    if last is None or letters.find_letter_issue(session, letter_id) is not None:
+    if last_round is None or letters.find_letter_issue(session, letter_id) is not None:
         return False
-    officers = last.countersigning
-    return last.state == "open" or (officers is not None and officers.state != "refused")
+    countersigning = last_round.countersigning
+    return last_round.state == "open" or (countersigning is not None and countersigning.state != "refused")
 
 
 def get_campaign_status(
@@ -282,17 +285,27 @@ def get_letter_status(
 
 
 def _find_circulation(
-    session: Session, letter: drafting.LetterView, last: signoffs.RoundView | None
+    session: Session, letter: drafting.LetterView, round_: signoffs.RoundView | None
 ) -> Circulation | None:
-    """Return the open request for comments. Publishing a first draft to invited members is one too."""
-    if letter.latest is None or letter.abandoned_at or letter.supplements or (last and last.leads_to_letter):
+    """Return the open request for comments. Publishing a first draft to invited members is one too.
+
+    *round_* is the letter's latest round.
+    """
+    if (
+        letter.latest is None
+        or letter.abandoned_at
+        or letter.supplements
+        or (round_ and round_.leads_to_letter)
+    ):
         return None
     if circulation := find_circulation(
-        session, letter.id, since=last.opened_at if last else letter.created_at
+        session, letter.id, since=round_.opened_at if round_ else letter.created_at
     ):
         return circulation
     return (
-        Circulation() if last is None and campaigns.count_participants(session, letter.campaign_id) else None
+        Circulation()
+        if round_ is None and campaigns.count_participants(session, letter.campaign_id)
+        else None
     )
 
 
@@ -349,7 +362,7 @@ def _build_row(facts: Any, reader: AnswerReader) -> BoardRow:
         (facts.responded_at, participation),
     ]
     timed = [action for action in actions if action[0] is not None]
-    last, did = max(timed, key=lambda action: action[0]) if timed else (None, participation)
+    last_at, last_action = max(timed, key=lambda action: action[0]) if timed else (None, participation)
     return BoardRow(
         member_id=facts.member_id,
         names=facts.names,
@@ -361,8 +374,8 @@ def _build_row(facts: Any, reader: AnswerReader) -> BoardRow:
         works=facts.works or 0,
         read_at=facts.read_at,
         answered_at=facts.answered_at if vote else None,
-        last=last,
-        did=did,
+        last=last_at,
+        did=last_action,
         on_roll=facts.on_roll,
         takes_part=None if facts.state == "invited" else facts.state == "joined",
     )
@@ -390,7 +403,7 @@ def get_member_checklist(
         # A member that has not joined, or has left, sees no letters, but does see the votes that include it.
         rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
         ballot = signoffs.get_ballot(session, act, round_id=rounds[0].id) if rounds else None
-    ended = ballot.round if ballot and ballot.round.state != "open" else None
+    ended_round = ballot.round if ballot and ballot.round.state != "open" else None
     return MemberChecklist(
         campaign=campaign,
         own=participant,
@@ -399,7 +412,7 @@ def get_member_checklist(
         revision=revision,
         read_at=read_confirmations.get_read_time(session, act, revision_id=revision.id) if revision else None,
         ballot=ballot,
-        issue=letters.find_letter_issue(session, ended.letter_id) if ended else None,
+        issue=letters.find_letter_issue(session, ended_round.letter_id) if ended_round else None,
         claims=works.count_open_claims(session, campaign_id, act.member_id),
         answered=comments.count_answered_threads_in(session, act, letter) if letter else 0,
         signed=signoffs.get_last_approved_revision(session, act, letter_id=letter.id) if letter else None,

@@ -94,8 +94,8 @@ def format_zone_name(local: datetime) -> str:
     if name[:1].isalpha():
         return name
     minutes = int((local.utcoffset() or timedelta()).total_seconds()) // 60
-    hours, rest = divmod(abs(minutes), 60)
-    return f"UTC{'−' if minutes < 0 else '+'}{hours}" + (f":{rest:02d}" if rest else "")
+    hours, remainder = divmod(abs(minutes), 60)
+    return f"UTC{'−' if minutes < 0 else '+'}{hours}" + (f":{remainder:02d}" if remainder else "")
 
 
 def to_local_time(instant: datetime, style: DateStyle) -> datetime:

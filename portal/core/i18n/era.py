@@ -35,8 +35,8 @@ def get_era_year(day: date) -> tuple[str, int] | None:
     """
     if day < GREGORIAN_ADOPTION:
         return None
-    name, first = next((name, first) for name, first in ERAS if first <= day)
-    return name, day.year - first.year + 1
+    name, start = next((name, start) for name, start in ERAS if start <= day)
+    return name, day.year - start.year + 1
 
 
 def format_era_date(day: date) -> str:

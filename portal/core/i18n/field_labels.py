@@ -97,7 +97,7 @@ _NUMBERED: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
 
 
 def describe_error_location(place: str) -> str | LazyMessage:
-    """Return the human-readable label for a location. An empty location gives an empty label."""
+    """Return the human-readable label for the location *place*. An empty location gives an empty label."""
     cell = re.fullmatch(r"(?:(.*), )?(line \d+), column (.*)", place, re.DOTALL)
     if cell:
         # The text after "column" is the user's own header. It may contain commas and is left unchanged.
@@ -116,11 +116,11 @@ def _join_labels(first: str | LazyMessage, second: str | LazyMessage) -> LazyMes
     return msg("%(place)s, %(part)s", place=first, part=second)
 
 
-def _describe_part(place: str) -> str | LazyMessage:
+def _describe_part(part: str) -> str | LazyMessage:
     for pattern, message in _NUMBERED:
-        if match := pattern.fullmatch(place):
+        if match := pattern.fullmatch(part):
             return msg(message.msgid, line=match[1], number=match[1])
-    path = _PATH.fullmatch(place)
+    path = _PATH.fullmatch(part)
     if path and path[1] in ERROR_FIELD_LABELS:
-        return msg("%(what)s (%(path)s)", what=ERROR_FIELD_LABELS[path[1]], path=place)
-    return ERROR_FIELD_LABELS.get(place, place)
+        return msg("%(what)s (%(path)s)", what=ERROR_FIELD_LABELS[path[1]], path=part)
+    return ERROR_FIELD_LABELS.get(part, part)

@@ -102,7 +102,7 @@ def _detect_scripts(text: str) -> tuple[str, ...]:
 
 @lru_cache(maxsize=4_096)
 def detect_name_language(name: str, given: str = "") -> str:
-    """Return the ``lang`` tag for *name*, preferring *given* if that language uses the name's script.
+    """Return the ``lang`` tag for *name*, preferring the language tag *given* if it fits the script.
 
     A Latin-script name given as ``ja`` is tagged ``ja-Latn``, and a kanji name given as ``en`` is tagged
     ``ja``. Fonts and screen readers depend on the tag. A kanji-only name is assumed to be Japanese unless

@@ -133,23 +133,23 @@ def _iter_letter_events(session: Session, act: Actor, issue: IssueView) -> Itera
 
 
 def _iter_correspondence_events(entry: IssueCorrespondence) -> Iterator[_ChronologyEntry]:
-    letter = {"reference": entry.issue.reference}
+    params = {"reference": entry.issue.reference}
     for delivery in entry.deliveries:
         route = (delivery.channel.value, delivery.to_text, delivery.tracking)
         yield _ChronologyEntry(
-            delivery.dispatched_at, msg("%(reference)s sent", **letter), route, (delivery.slip,)
+            delivery.dispatched_at, msg("%(reference)s sent", **params), route, (delivery.slip,)
         )
         yield _ChronologyEntry(
-            delivery.confirmed_at, msg("%(reference)s delivered", **letter), route, (delivery.proof,)
+            delivery.confirmed_at, msg("%(reference)s delivered", **params), route, (delivery.proof,)
         )
         yield _ChronologyEntry(
-            delivery.failed_at, msg("Delivery of %(reference)s failed", **letter), (*route, delivery.note)
+            delivery.failed_at, msg("Delivery of %(reference)s failed", **params), (*route, delivery.note)
         )
     for response in entry.responses:
         details = (response.from_text, response.summary)
         yield _ChronologyEntry(
             response.received_at,
-            msg("Response to %(reference)s received", **letter),
+            msg("Response to %(reference)s received", **params),
             details,
             (response.file,),
         )

@@ -133,9 +133,9 @@ def build_regulator_letter(case: EscalationCase) -> Document:
             "if required."
         ),
     ]
-    to = (msg("Recipient"), [msg("(Insert the ministry or authority and the department.)")])
+    recipient = (msg("Recipient"), [msg("(Insert the ministry or authority and the department.)")])
     parts = [
-        to,
+        recipient,
         _build_summary_part(case),
         _build_outcome_part(case),
         (msg("Our request"), request),
@@ -210,14 +210,14 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
     """Build a follow-up that reuses the opening and closing, and repeats unmet demands with *deadline*."""
     original = document_from_json(case.letter)
     unmet = [status for status in case.demands if status.assessment is not Assessment.met]
-    recalled = (
+    recap = (
         msg("Our previous letter"),
         [case.summary, *(_describe_demand_status(status) for status in case.demands)],
     )
 
     # Only a template letter's untitled opening is a summary; in any other letter it may be the whole text.
-    opening = {OPENING_ID, "standing"} if case.from_template else {"standing"}
-    ending = {"talks", "rights", "about"}
+    opening_ids = {OPENING_ID, "standing"} if case.from_template else {"standing"}
+    closing_ids = {"talks", "rights", "about"}
 
     def sections(language: str) -> Iterator[Section]:
         texts = {demand.number: demand.text for demand in original.demands(language)}
@@ -225,10 +225,10 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
             Block(f"d{number}", BlockKind.demand, texts[status.demand.number], number, deadline)
             for number, status in enumerate(unmet, start=1)
         )
-        yield from (section for section in original.sections[language] if section.id in opening)
-        yield _build_section("earlier", recalled, language)
+        yield from (section for section in original.sections[language] if section.id in opening_ids)
+        yield _build_section("earlier", recap, language)
         yield Section("demands", msg("Outstanding demands").render(language), repeated)
-        yield from (section for section in original.sections[language] if section.id in ending)
+        yield from (section for section in original.sections[language] if section.id in closing_ids)
 
     title = msg("Follow-up to our letter %(reference)s", **case.placeholders)
     return replace(
@@ -295,12 +295,12 @@ def _describe_demand(status: DemandStatus) -> LazyMessage:
 
 
 def _describe_demand_status(status: DemandStatus) -> LazyMessage:
-    n = status.demand.number
+    number = status.demand.number
     return {
-        Assessment.met: msg("Demand %(n)s has been met.", n=n),
-        Assessment.partly: msg("Demand %(n)s has been only partly met.", n=n),
-        Assessment.refused: msg("Demand %(n)s has been rejected.", n=n),
-        Assessment.unanswered: msg("Demand %(n)s has not been answered.", n=n),
+        Assessment.met: msg("Demand %(n)s has been met.", n=number),
+        Assessment.partly: msg("Demand %(n)s has been only partly met.", n=number),
+        Assessment.refused: msg("Demand %(n)s has been rejected.", n=number),
+        Assessment.unanswered: msg("Demand %(n)s has not been answered.", n=number),
     }[status.assessment]
 
 

@@ -70,7 +70,7 @@ def get_mandate_time(session: Session, act: Actor, *, campaign_id: str) -> datet
 
 
 def set_mandate(session: Session, act: Actor, *, campaign_id: str, given: bool) -> None:
-    """Give or revoke the mandate of the actor's member. This is idempotent."""
+    """Give the mandate of the actor's member, or revoke it if *given* is False. This is idempotent."""
     require_permission(act, Permission.mandate_give, about=step_up_binding(campaign_id, str(given)))
     campaigns.lock_campaign(session, campaign_id)
     if given:  # The mandate is for negotiating a licence of the listed works.
@@ -94,12 +94,12 @@ def set_mandate(session: Session, act: Actor, *, campaign_id: str, given: bool) 
 def get_negotiation_clearance(session: Session, act: Actor, *, campaign_id: str) -> NegotiationClearance:
     """Return the clearance status, for staff. A mandate ends when its member leaves the campaign."""
     require_permission(act, Permission.board_read)
-    joined = {
+    joined_ids = {
         participant.member_id
         for participant in campaigns.list_participants(session, campaign_id)
         if participant.state == "joined"
     }
-    ids = sorted(joined & _get_active_mandates(session, campaign_id).keys())
+    ids = sorted(joined_ids & _get_active_mandates(session, campaign_id).keys())
     names, circle = tuple(member.names for member in members.roll_members(session, ids)), digest_of(ids)
     query = (
         sa.select(NegotiationOpinion)

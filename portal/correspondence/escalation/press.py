@@ -44,8 +44,8 @@ def build_press_kit(session: Session, _act: Actor, *, page: PublicLetterPage, ho
     record of the letter and each published supplement. Raise `Conflict` if the letter is no longer in force.
     """
     letters.require_in_force(page.issue)
-    if (first := page.sequel.first) and not first.stands:
-        raise Conflict(msg("%(reference)s is no longer in effect.", reference=first.reference))
+    if (original := page.sequel.first) and not original.stands:
+        raise Conflict(msg("%(reference)s is no longer in effect.", reference=original.reference))
     statement = documents.build_press_statement(build_public_case(page))
     paths: dict[str, Callable[[], bytes]] = {}
     for language in documents.LANGUAGES:
@@ -57,14 +57,16 @@ def build_press_kit(session: Session, _act: Actor, *, page: PublicLetterPage, ho
             + documents.render_document_text(statement, language)
         ).encode
         paths[f"signatories.{language}.txt"] = names.encode
-    joined = [letters.get_public_letter(session, reference) for reference in page.sequel.active_supplements]
-    for letter in (page, *joined):
+    supplements = [
+        letters.get_public_letter(session, reference) for reference in page.sequel.active_supplements
+    ]
+    for letter in (page, *supplements):
         stem = archive.sanitize_file_name(letter.issue.reference)
         paths[f"{stem}.public.pdf"] = partial(house.files.get, letter.edition.file_digest)
         paths[f"{stem}.record.public.json"] = json.dumps(
             letter.projection, ensure_ascii=False, indent=1
         ).encode
-    return archive.build_zip(paths, page.issue.reserved_at, lambda _done, _of: None)
+    return archive.build_zip(paths, page.issue.reserved_at, lambda _done, _total: None)
 
 
 def _format_embargo_line(page: PublicLetterPage, language: str, zone: str) -> str:

@@ -27,14 +27,14 @@ def suggest_escalation_steps(
     stage: str, demands: Sequence[DemandStatus]
 ) -> dict[EscalationStep, LazyMessage]:
     """Return the suitable steps with their reasons. *stage* is a `portal.campaigns.service.Stage` value."""
-    reached = msg("This step is appropriate at the current stage.")
+    stage_reason = msg("This step is appropriate at the current stage.")
     if stage == "settlement":
-        return {EscalationStep.terms: reached}
+        return {EscalationStep.terms: stage_reason}
     if stage == "litigation":
-        return {EscalationStep.litigation: reached}
+        return {EscalationStep.litigation: stage_reason}
     assessments = {status.assessment for status in demands}
     steps: dict[EscalationStep, LazyMessage] = {}
-    harsher = (
+    harsher_steps = (
         EscalationStep.statement,
         EscalationStep.litigation if stage == "regulator" else EscalationStep.regulator,
     )
@@ -42,10 +42,10 @@ def suggest_escalation_steps(
         steps[EscalationStep.follow_up] = msg("A demand has been only partly met.")
     if any(status.overdue for status in demands):
         steps |= dict.fromkeys(
-            (EscalationStep.follow_up, *harsher), msg("A deadline has passed without a response.")
+            (EscalationStep.follow_up, *harsher_steps), msg("A deadline has passed without a response.")
         )
     if Assessment.refused in assessments:
-        steps |= dict.fromkeys(harsher, msg("A demand has been rejected."))
+        steps |= dict.fromkeys(harsher_steps, msg("A demand has been rejected."))
     if assessments == {Assessment.met}:
         return {EscalationStep.terms: msg("All demands have been met.")}
-    return steps | ({EscalationStep.regulator: reached} if stage == "regulator" else {})
+    return steps | ({EscalationStep.regulator: stage_reason} if stage == "regulator" else {})

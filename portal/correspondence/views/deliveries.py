@@ -176,8 +176,8 @@ def send(issue_id: str) -> ResponseReturnValue:
 
 def _get_email_defaults(draft: letter_email.EmailDraft) -> dict[str, str | None]:
     """After a failure, start from that email, so that only the address needs correcting."""
-    last = [delivery for delivery in draft.earlier if delivery.prepared_at == draft.earlier[-1].prepared_at]
-    if failed := next((delivery for delivery in last if delivery.subject and delivery.failed_at), None):
+    latest = [delivery for delivery in draft.earlier if delivery.prepared_at == draft.earlier[-1].prepared_at]
+    if failed := next((delivery for delivery in latest if delivery.subject and delivery.failed_at), None):
         return {"to": failed.to_text, "subject": failed.subject, "note": failed.cover_note}
     return {"to": draft.to, "subject": draft.subject, "note": draft.note}
 

@@ -29,12 +29,14 @@ def steps(campaign_id: str) -> ResponseReturnValue:
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     view = db.read(service.get_correspondence, act, campaign_id=campaign_id, today=get_association_date())
     entries = () if campaign.is_statement else reversed(view.issues)
-    last = next((entry for entry in entries if entry.issue.is_in_force and not entry.issue.supplements), None)
+    newest = next(
+        (entry for entry in entries if entry.issue.is_in_force and not entry.issue.supplements), None
+    )
     return render_template(
         "correspondence/steps.html",
         campaign=campaign,
-        last=last,
-        why=suggest_escalation_steps(campaign.stage, last.demands if last else ()),
+        last=newest,
+        why=suggest_escalation_steps(campaign.stage, newest.demands if newest else ()),
         gate=db.read(mandates.get_negotiation_clearance, act, campaign_id=campaign_id),
     )
 
@@ -92,9 +94,9 @@ def case_file(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/mandate", Permission.mandate_give, methods=("GET", "POST"))
 def mandate(campaign_id: str) -> ResponseReturnValue:
     """Let a member give or revoke the mandate to negotiate."""
-    since = db.read(mandates.get_mandate_time, current_actor(), campaign_id=campaign_id)
+    given_at = db.read(mandates.get_mandate_time, current_actor(), campaign_id=campaign_id)
     # Follow the button, not the current state, so that submitting twice does not undo the change.
-    is_giving = request.form.get("do") == "give" if request.method == "POST" else since is None
+    is_giving = request.form.get("do") == "give" if request.method == "POST" else given_at is None
     form = forms.MandateForm().bind_to(campaign_id, str(is_giving))
     result = submit_form(
         form,
@@ -105,7 +107,7 @@ def mandate(campaign_id: str) -> ResponseReturnValue:
             "correspondence/mandate.html",
             campaign_id=campaign_id,
             form=form,
-            since=since,
+            since=given_at,
             is_giving=is_giving,
             wording=mandates.MANDATE_WORDING,
             problems=result.problems,

@@ -53,9 +53,9 @@ def letter(reference: str) -> ResponseReturnValue:
     page = _get_published_letter(reference)
     language, schedule = _select_language(page), _load_schedule(page)
     query = request.args.get("q", "").strip()[: tables.MAX_SEARCH_LENGTH]
-    found = schedule.search(query)
-    number, pages, first = tables.get_page_bounds(
-        len(found), request.args.get("page", 1, int), _WORKS_PER_PAGE
+    rows = schedule.search(query)
+    number, pages, offset = tables.get_page_bounds(
+        len(rows), request.args.get("page", 1, int), _WORKS_PER_PAGE
     )
     image = preview_image.build_preview_text(page, len(schedule.rows), language)
     return render_template(
@@ -68,7 +68,7 @@ def letter(reference: str) -> ResponseReturnValue:
         image_version=_get_image_version(image),
         work_count=len(schedule.rows),
         marked_count=sum(row.in_published_list for row in schedule.rows),
-        works=tables.TablePage(tuple(found[first : first + _WORKS_PER_PAGE]), number, pages, len(found)),
+        works=tables.TablePage(tuple(rows[offset : offset + _WORKS_PER_PAGE]), number, pages, len(rows)),
         query=query,
         kinds=KIND_LABELS,
         sign_on=_find_sign_on_link(page),
@@ -91,10 +91,10 @@ def letter_preview(reference: str) -> ResponseReturnValue:
 @public(bp, "/letters/<reference>/logo.png")
 def signatory_logo(reference: str) -> ResponseReturnValue:
     """Return the logo with the file digest ``of``, if the letter's public page shows it."""
-    digest, sequel = request.args.get("of", ""), _get_published_letter(reference).sequel
+    digest, addenda = request.args.get("of", ""), _get_published_letter(reference).sequel
     if not any(
         signatory.logo and signatory.logo["file"] == digest
-        for signatory in (*sequel.names, *sequel.supporters.names)
+        for signatory in (*addenda.names, *addenda.supporters.names)
     ):
         raise NotFound
     data = current_installation().files.get(digest)
@@ -104,13 +104,13 @@ def signatory_logo(reference: str) -> ResponseReturnValue:
 @public(bp, "/letters/<reference>/image")
 def letter_image(reference: str) -> ResponseReturnValue:
     """Return the image with the file digest ``of``, if it is in the body of the published letter."""
-    file, document = (
+    digest, document = (
         request.args.get("of", ""),
         document_from_json(_get_published_letter(reference).projection),
     )
-    if all(image.file != file for text in document.sections.values() for image in list_body_images(text)):
+    if all(image.file != digest for text in document.sections.values() for image in list_body_images(text)):
         raise NotFound
-    return send_image(file)
+    return send_image(digest)
 
 
 @public(bp, "/letters/<reference>/works.csv")
@@ -195,8 +195,8 @@ def _get_published_letter(reference: str) -> PublicLetterPage:
 
 
 def _select_language(page: PublicLetterPage) -> str:
-    wanted, languages = request.args.get("in") or current_language(), page.projection["languages"]
-    return str(wanted if wanted in languages else languages[0])
+    requested, languages = request.args.get("in") or current_language(), page.projection["languages"]
+    return str(requested if requested in languages else languages[0])
 
 
 def _load_schedule(page: PublicLetterPage) -> PublicSchedule:
