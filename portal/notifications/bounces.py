@@ -57,7 +57,7 @@ def process_bounces(act: Actor, data: bytes) -> BounceCounts:
 
 
 def mark_bounced(session: Session, act: Actor, *, returned: dsn.Bounce) -> str:
-    """Mark a message as bounced. Return ``marked``, ``known`` (already marked) or ``unknown``."""
+    """Apply the bounce report *returned*. Return ``marked``, ``known`` (already marked) or ``unknown``."""
     if Role.system not in act.roles:
         raise NotFound
     message_id = _find_bounced_message(session, act, returned)

@@ -112,8 +112,8 @@ class InboxMailer:
 
 def create_mailer(settings: Settings, reader: Callable[[str], RecipientPreferences] | None = None) -> Mailer:
     """Build the mailer for *settings*, to pass to `configure_mailer`. For *reader*, see `Mailer`."""
-    inbox = settings.mail == "inbox"
-    backend: MailBackend = InboxMailer(settings.outbox_dir) if inbox else create_smtp_mailer(settings)
+    uses_inbox = settings.mail == "inbox"
+    backend: MailBackend = InboxMailer(settings.outbox_dir) if uses_inbox else create_smtp_mailer(settings)
     files = open_file_store(settings, settings.files_dir)
     instance = Mailer(
         backend,
@@ -159,9 +159,9 @@ def _record_outcome(
     return lease_next(session, act) if more else None
 
 
-def _record_failure(session: Session, act: Actor, due: Message, error: Exception) -> None:
-    row = db.lock_row(session, Message, due.id)
-    if row.state is not MessageState.queued or row.attempts != due.attempts:
+def _record_failure(session: Session, act: Actor, leased: Message, error: Exception) -> None:
+    row = db.lock_row(session, Message, leased.id)
+    if row.state is not MessageState.queued or row.attempts != leased.attempts:
         return  # Our lease expired, and another worker has taken over.
     is_described = isinstance(error, PermanentMailError | TemporaryMailError | MailServerError)
     row.last_error = redact_server_text(str(error) if is_described else f"{type(error).__name__}: {error}")
@@ -171,7 +171,7 @@ def _record_failure(session: Session, act: Actor, due: Message, error: Exception
         session.flush()
         pause_queue(session, act, row)
         # The time that messages spent waiting for a server to be entered is not part of an outage.
-        if due.paused_since and act.at - due.paused_since >= RETRY_PERIOD:
+        if leased.paused_since and act.at - leased.paused_since >= RETRY_PERIOD:
             _fail_overdue_messages(session, act, row)
     elif isinstance(error, PermanentMailError) or is_exhausted:
         row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.failed, msg("The email"))
@@ -210,7 +210,7 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
         return 0
     mail = mailer.get_mailer()
     mail = replace(mail, branding=cache(mail.branding))  # Read it once per batch.
-    started, tried, sent = time.monotonic(), 0, 0
+    started, attempts, sent = time.monotonic(), 0, 0
     with (
         mail.backend.batch() if isinstance(mail.backend, SmtpMailer) else nullcontext(mail.backend) as backend
     ):
@@ -218,8 +218,8 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
         due = db.run(lease_first, system_actor(now()))
         while due is not None:
             error = _try_send(due, now(), mail, backend)
-            tried, sent = tried + 1, sent + (error is None)
-            time_limit = HARD_TIME_LIMIT if tried < MIN_BATCH_SIZE else SOFT_TIME_LIMIT
+            attempts, sent = attempts + 1, sent + (error is None)
+            time_limit = HARD_TIME_LIMIT if attempts < MIN_BATCH_SIZE else SOFT_TIME_LIMIT
             more = time.monotonic() - started < time_limit and not isinstance(error, OSError)
             if _is_caused_by_message(error, due, others_sent=sent > 0):
                 error = TemporaryMailError(str(error))

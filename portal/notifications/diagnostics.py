@@ -33,9 +33,9 @@ def check_mail_server(settings: Settings) -> LazyMessage | None:
 def send_test_email(settings: Settings, to: str, language: str) -> None:
     """Send a test email immediately. Raises `Conflict` with the cause if it is not accepted."""
     mail = create_mailer(settings)
-    test = Message(id=new_id(), recipient=to, language=language, template="test", context={})
+    message = Message(id=new_id(), recipient=to, language=language, template="test", context={})
     try:
-        mail.backend.send(test.id, compose_email(test, datetime.now(UTC), mail))
+        mail.backend.send(message.id, compose_email(message, datetime.now(UTC), mail))
     except (OSError, PermanentMailError, TemporaryMailError) as error:
         raise Conflict(_describe_failure(error)) from error
 

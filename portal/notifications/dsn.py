@@ -30,7 +30,7 @@ ID_HEADER: Final = "X-Rensho-Message-Id"
 """The header that identifies our message even if the mail server replaces its Message-ID."""
 
 _RETURNED_TYPES: Final = frozenset({"text/rfc822-headers", "message/global-headers", "message/global"})
-_FROM: Final = re.compile(rb"(?:\A|\r?\n\r?\n)From [^\r\n]*\r?\n")
+_MBOX_SEPARATOR: Final = re.compile(rb"(?:\A|\r?\n\r?\n)From [^\r\n]*\r?\n")
 _LINK: Final = re.compile(r"(?i)\b(?:https?|www)\b\S*|\S*/invitation\S*|[A-Za-z0-9_=-]{32,}")
 _ADDRESS: Final = re.compile(r"[^\s<>;,]{1,256}@[^\s<>;,]{1,256}")
 _MESSAGE_ID: Final = re.compile(r"<\s*([^<>@\s]{1,128})@[^<>\s]{1,255}>")
@@ -68,7 +68,7 @@ def split_mailbox(data: bytes) -> Iterator[bytes]:
     if not data.startswith(b"From "):
         yield data[:MAX_MESSAGE_BYTES]
         return
-    starts = list(_FROM.finditer(data))[-MAX_MESSAGES:]
+    starts = list(_MBOX_SEPARATOR.finditer(data))[-MAX_MESSAGES:]
     for number, start in enumerate(starts):
         end = starts[number + 1].start() if number + 1 < len(starts) else len(data)
         yield data[start.end() : min(end, start.end() + MAX_MESSAGE_BYTES)]
@@ -130,10 +130,10 @@ def _serialize_fields(message: Message) -> bytes:
     """Return a nested message's header fields and unparsed remainder as they were received."""
     fields = "".join(f"{name}: {value}\n" for name, value in message.raw_items())
     is_encoded = "Content-Transfer-Encoding" in message  # A returned message, whose body is not needed.
-    rest = None if is_encoded else message.get_payload(decode=True)
+    body = None if is_encoded else message.get_payload(decode=True)
     is_cut_short = bool(message.defects)  # The fields ended at a line that is not a field, not a blank one.
     separator = b"" if is_cut_short else b"\n"
-    return fields.encode("utf-8", "surrogateescape") + separator + (rest if isinstance(rest, bytes) else b"")
+    return fields.encode("utf-8", "surrogateescape") + separator + (body if isinstance(body, bytes) else b"")
 
 
 def _get_field(block: Message, name: str) -> str:

@@ -1,4 +1,4 @@
-"""What became of emails, for features that show it beside their own records. The caller checks access."""
+"""Email delivery states, for features that show them beside their own records. The caller checks access."""
 
 from __future__ import annotations
 

@@ -49,7 +49,7 @@ class _LiteralHeader(str):
 
 
 class _FoldedOnceHeader(BaseHeader):
-    """A parsed header that remembers its folded form. Most MIME headers are the same in every message."""
+    """A parsed header that caches its folded form. Most MIME headers are the same in every message."""
 
     def init(self, *args: Any, **kw: Any) -> None:
         super().init(*args, **kw)

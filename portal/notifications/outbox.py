@@ -236,7 +236,7 @@ def purge_expired_messages(session: Session, *, before: datetime) -> int:
     """Delete unqueued messages that predate *before*, and return their number.
 
     A campaign's messages are retained until its newest one predates *before*, so the evidence that a company
-    was notified of a vote lasts as long as any mail about the dispute. An address change notice is retained
+    was notified of a vote lasts as long as any mail about the campaign. An address change notice is retained
     as long as any earlier message to that address.
     """
     campaign = db.json_field(Message.context, "campaign_id")
@@ -348,7 +348,7 @@ def list_messages_after(session: Session, act: Actor, *, after: str, limit: int)
 
 def _to_views(session: Session, rows: Sequence[Message]) -> tuple[MessageView, ...]:
     resend_keys = [_resend_key(row) for row in rows if row.state in _UNDELIVERED]
-    repeated = (
+    existing_keys = (
         set(session.scalars(sa.select(Message.key).where(Message.key.in_(resend_keys))))
         if resend_keys
         else set()
@@ -366,7 +366,7 @@ def _to_views(session: Session, rows: Sequence[Message]) -> tuple[MessageView, .
             row.last_error,
             row.state in _UNDELIVERED
             and row.template not in {*SECRET_LINK_TEMPLATES, COVER_NOTE}
-            and _resend_key(row) not in repeated,
+            and _resend_key(row) not in existing_keys,
         )
         for row in rows
     )
@@ -374,10 +374,10 @@ def _to_views(session: Session, rows: Sequence[Message]) -> tuple[MessageView, .
 
 def get_mail_backlog(session: Session, act: Actor) -> Backlog:
     """Return the outbox's backlog at the actor's time. Age counts from creation, not the last retry."""
-    queued, failed = (Message.state == state for state in (MessageState.queued, MessageState.failed))
-    query = sa.select(sa.func.count(), sa.func.min(Message.created_at)).where(queued)
+    is_queued, is_failed = (Message.state == state for state in (MessageState.queued, MessageState.failed))
+    query = sa.select(sa.func.count(), sa.func.min(Message.created_at)).where(is_queued)
     waiting, oldest = session.execute(query).one()
-    failed_count = session.scalar(sa.select(sa.func.count()).where(failed)) or 0
+    failed_count = session.scalar(sa.select(sa.func.count()).where(is_failed)) or 0
     return Backlog(waiting, max(act.at - oldest, timedelta(0)) if oldest else timedelta(0), failed_count)
 
 
@@ -449,11 +449,11 @@ def get_latest_campaign_messages(
     This relies on callers ending a message's key with the seat id and putting ``campaign_id`` in its context.
     *since* is the start of the campaign. *seat_ids* and *templates* limit the messages that are considered.
     """
-    spellings = campaign_id, f'"{campaign_id}"'  # `db.json_field` may return JSON text.
+    id_variants = campaign_id, f'"{campaign_id}"'  # `db.json_field` may return JSON text.
     if seat_ids is None:
-        rows: Sequence[Any] = session.execute(_select_latest_messages(spellings, since, None)).all()
+        rows: Sequence[Any] = session.execute(_select_latest_messages(id_variants, since, None)).all()
     else:
-        rows = _query_latest_messages(session, spellings, since, seat_ids)
+        rows = _query_latest_messages(session, id_variants, since, seat_ids)
     return {
         seat_id: LatestMessage(template, at, state.value, message_id)
         for seat_id, template, at, state, message_id in rows

@@ -26,13 +26,13 @@ def change_assurance(session: Session, act: Actor, *, level: Assurance) -> bool:
     binding = step_up_binding_with_input(step_up_binding(ASSURANCE_BINDING), [level.value])
     require_permission(act, Permission.association_govern, about=binding)
     row = db.lock_row(session, Association, 1)
-    before = get_association(session).assurance
-    if before is level:
+    old_level = get_association(session).assurance
+    if old_level is level:
         return False
     row.settings = {**row.settings, "assurance": level.value}
     session.flush()
     log.append(
-        session, act, "members:assurance:changed", "association", {"from": before.value, "to": level.value}
+        session, act, "members:assurance:changed", "association", {"from": old_level.value, "to": level.value}
     )
     return True
 

@@ -137,8 +137,8 @@ def _get_allowed_actions(act: Actor, claim: members.ClaimView) -> dict[str, bool
 def decide(authority_id: str) -> ResponseReturnValue:
     """Verify or refuse a claim. The step-up proof is bound to the claim as displayed."""
     form = AuthorityDecisionForm(prefix="decide")
-    shown = form.shown.data or ""
-    form.bind_to(authority_id, shown)
+    shown_digest = form.shown.data or ""
+    form.bind_to(authority_id, shown_digest)
 
     def save() -> LazyMessage:
         act = form.verify_step_up()
@@ -147,11 +147,11 @@ def decide(authority_id: str) -> ResponseReturnValue:
                 members.refuse_authority,
                 act,
                 claim_id=authority_id,
-                shown=shown,
+                shown=shown_digest,
                 reason=form.reason.data or "",
             )
             return msg("Request rejected. The member will be notified.")
-        db.run(members.verify_authority, act, claim_id=authority_id, shown=shown)
+        db.run(members.verify_authority, act, claim_id=authority_id, shown=shown_digest)
         return msg("Signing authority verified. The user can now sign.")
 
     return _handle_claim_form(authority_id, form, save)

@@ -89,9 +89,9 @@ def set_aside(invitation_id: str) -> ResponseReturnValue:
 @route(bp, "/invitations/<invitation_id>/reminders", Permission.invitation_follow, methods=["POST"])
 def reminders(invitation_id: str) -> ResponseReturnValue:
     """Enable or disable reminders for an invitation."""
-    on = request.form.get("remind") == "yes"
-    db.run(members.set_reminders, current_actor(), invitation_id=invitation_id, remind=on)
-    message = msg("Reminders turned on.") if on else msg("Reminders turned off.")
+    is_enabled = request.form.get("remind") == "yes"
+    db.run(members.set_reminders, current_actor(), invitation_id=invitation_id, remind=is_enabled)
+    message = msg("Reminders turned on.") if is_enabled else msg("Reminders turned off.")
     return flash_and_redirect(message, "members.sent", invitation_id=invitation_id)
 
 
@@ -145,7 +145,7 @@ def invite_many() -> ResponseReturnValue:
         confirmation = None if submitted.needs_new_preview else request.form.get("confirm")
         try:
             if lines and not problems and confirmation:
-                return _send_many(form, lines, only_right=confirmation == "right")
+                return _send_many(form, lines, only_valid=confirmation == "right")
         except PortalError as error:
             problems = collect_form_errors(form, error)
         if lines:
@@ -177,7 +177,7 @@ def _build_plan(form: InviteManyForm, lines: tuple[members.InvitationLine, ...])
 
 
 def _send_many(
-    form: InviteManyForm, lines: tuple[members.InvitationLine, ...], *, only_right: bool
+    form: InviteManyForm, lines: tuple[members.InvitationLine, ...], *, only_valid: bool
 ) -> ResponseReturnValue:
     shown = request.form.get("shown", "")
     sent = db.run(
@@ -187,7 +187,7 @@ def _send_many(
         roles=form.roles.roles,
         language=form.language.data,
         shown=shown,
-        only_right=only_right,
+        only_right=only_valid,
     )
     message = msg_plural("%(n)s invitation sent.", "%(n)s invitations sent.", len(sent))
     return flash_and_redirect(message, "members.index")

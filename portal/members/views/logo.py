@@ -67,6 +67,6 @@ def logo_image(member_id: str) -> ResponseReturnValue:
 
 def send_logo(member_id: str) -> Response:
     """Respond with a member's logo, which must be the one in ``?of=``. The caller must check access."""
-    drawn = request.args.get("of")
-    digest = db.fetch(members.find_logo_file, member_id, drawn)
+    image_digest = request.args.get("of")
+    digest = db.fetch(members.find_logo_file, member_id, image_digest)
     return Response(current_installation().files.get(digest), mimetype="image/png")

@@ -96,8 +96,8 @@ def _query_members(act: Actor, table: TableListing) -> tuple[members.MemberView,
 def export() -> ResponseReturnValue:
     """Export the selected members, or all matching ones, as a CSV file that can be imported again."""
     matches = _query_members(current_actor(), _get_table(current_actor()))
-    chosen = set(request.args.getlist("member"))
-    data = members.write_members_csv(member for member in matches if not chosen or member.id in chosen)
+    ids = set(request.args.getlist("member"))
+    data = members.write_members_csv(member for member in matches if not ids or member.id in ids)
     return make_download_response(data, "members.csv", "text/csv")
 
 
@@ -300,5 +300,5 @@ def association() -> ResponseReturnValue:
 
 def _get_association_actions() -> dict[str, bool]:
     """Return the allowed actions on the association, whose seats and invitations need an administrator."""
-    can = _get_allowed_actions()
-    return can | {name: can[name] and can["association"] for name in ("invite", "seats")}
+    allowed = _get_allowed_actions()
+    return allowed | {name: allowed[name] and allowed["association"] for name in ("invite", "seats")}

@@ -59,19 +59,19 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
     act = current_actor()
     member = db.read(members.get_member, act, member_id=member_id) if member_id else None
     candidates = db.read(members.list_affiliate_people, act, member_id=member_id) if member_id else ()
-    chosen = next(
+    invitee = next(
         (candidate for candidate in candidates if candidate.person_id == request.args.get("person")), None
     )
     form = InviteForm(
-        language=chosen.language if chosen else get_default_mail_language(),
+        language=invitee.language if invitee else get_default_mail_language(),
         roles=request.args.getlist("role") or _suggest_roles(member_id),
-        email=chosen.email if chosen else "",
-        name=chosen.person_name if chosen else "",
+        email=invitee.email if invitee else "",
+        name=invitee.person_name if invitee else "",
     ).bind_to("invite", member_id)
     form.roles.set_choices(staff=member_id is None)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
-            sent = db.run(
+            invitation = db.run(
                 members.invite_person,
                 form.verify_step_up(),
                 email=form.email.data,
@@ -82,7 +82,7 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
                 title=form.title,
                 authority=form.authority.data or "",
             )
-            return redirect_to_seats(msg("Invitation sent to %(email)s.", email=sent.email), member_id)
+            return redirect_to_seats(msg("Invitation sent to %(email)s.", email=invitation.email), member_id)
     page = render_template(
         "members/invite.html", form=form, member=member, problems=form.problems, known=candidates
     )
@@ -92,9 +92,11 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
 @route(bp, "/invitations/<invitation_id>/resend", Permission.invitation_follow, methods=["POST"])
 def resend(invitation_id: str) -> ResponseReturnValue:
     """Resend an invitation with a new link."""
-    sent = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
-    message = msg("New invitation sent to %(email)s. The previous link no longer works.", email=sent.email)
-    return redirect_to_seats(message, sent.member_id)
+    invitation = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
+    message = msg(
+        "New invitation sent to %(email)s. The previous link no longer works.", email=invitation.email
+    )
+    return redirect_to_seats(message, invitation.member_id)
 
 
 @route(bp, "/invitations/<invitation_id>/revoke", Permission.invitation_revoke, methods=["POST"])
@@ -136,24 +138,26 @@ def seat(seat_id: str) -> ResponseReturnValue:
     ).bind_to(CHANGE_ROLES_BINDING, seat_id)
     form.roles.set_choices(staff=view.member_id is None, without=BINDING_ROLES - view.granted)
     ending = EndSeatForm(**({} if action == "end" else {"formdata": None})).bind_to(END_SEAT_BINDING, seat_id)
-    sent = ending if action == "end" else form
-    if sent.validate_on_submit():
-        with sent.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
-            message = _apply_seat_change(sent, seat_id)
+    submitted = ending if action == "end" else form
+    if submitted.validate_on_submit():
+        with submitted.catch_errors(
+            ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded
+        ):
+            message = _apply_seat_change(submitted, seat_id)
             return redirect_to_seats(message, view.member_id)
     page = render_template(
         "members/seat.html",
         form=form,
         end_form=ending,
-        sent=sent,
+        sent=submitted,
         seat=view,
-        problems=sent.problems,
+        problems=submitted.problems,
         claims=db.read(members.list_seat_claims, act, seat_id=seat_id),
         act=act,
         last=db.fetch(members.is_last_manager, seat_id),
         successor=db.read(members.get_pending_successor, act, seat_id=seat_id),
     )
-    return page, sent.status_code
+    return page, submitted.status_code
 
 
 @route(bp, "/seats/<seat_id>/hand-over", Permission.seat_manage, methods=["GET", "POST"])
@@ -165,7 +169,7 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
     form = HandOverForm().bind_to(HANDOVER_BINDING, seat_id)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):
-            sent = db.run(
+            invitation = db.run(
                 members.hand_over,
                 form.verify_step_up(),
                 seat_id=seat_id,
@@ -175,7 +179,7 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
             message = msg(
                 "Invitation sent to %(email)s. The outgoing user will be removed when the invitation is "
                 "accepted.",
-                email=sent.email,
+                email=invitation.email,
             )
             return redirect_to_seats(message, view.member_id)
     page = render_template(

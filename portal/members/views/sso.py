@@ -110,15 +110,17 @@ def provider(provider_id: str) -> ResponseReturnValue:
     form = _build_provider_form(view, is_submitted=action == "save")
     if request.method == "GET" or action == "ask":
         return _render_provider(view, form, test_result=test_result)
-    sent: ProviderForm | ProviderToggleForm = (
+    submitted: ProviderForm | ProviderToggleForm = (
         form if action == "save" else ProviderToggleForm().bind_to(provider_id)
     )
-    if not sent.validate_on_submit():
-        return _render_provider(view, sent, status=422)
+    if not submitted.validate_on_submit():
+        return _render_provider(view, submitted, status=422)
     try:
-        message = _apply_provider_action(sent, provider_id, action)
+        message = _apply_provider_action(submitted, provider_id, action)
     except (ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded) as error:
-        return _render_provider(view, sent, problems=collect_form_errors(sent, error), status=error.status)
+        return _render_provider(
+            view, submitted, problems=collect_form_errors(submitted, error), status=error.status
+        )
     return flash_and_redirect(message, "members.provider", provider_id=provider_id)
 
 

@@ -39,7 +39,7 @@ _LOGO_SIZE: Final = (400, 96)
 
 
 def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
-    """Render *due* and return it ready to send.
+    """Render the queued message *due* and return it ready to send.
 
     Raises `PermanentMailError` if it cannot be rendered or is a cover note whose attachment is missing, and
     `TemporaryMailError` if it has attachments and the file store is unavailable.
@@ -63,9 +63,9 @@ def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
         omitted_files=[attachment.name for attachment in requested if attachment not in files],
     )
     recipient, sender = headers.to_ascii_address(due.recipient), mail.sender_address
-    listed = {"To": values["to"], "Cc": values["cc"]} if is_cover_note else {"To": [recipient]}
-    listed = {name: [*map(headers.to_ascii_address, group)] for name, group in listed.items() if group}
-    ascii_only = all(address.isascii() for address in chain([sender], *listed.values()))
+    addresses = {"To": values["to"], "Cc": values["cc"]} if is_cover_note else {"To": [recipient]}
+    addresses = {name: [*map(headers.to_ascii_address, group)] for name, group in addresses.items() if group}
+    ascii_only = all(address.isascii() for address in chain([sender], *addresses.values()))
     message = OutgoingEmail(policy=headers.ASCII_POLICY if ascii_only else headers.UTF8_POLICY)
     message.envelope_recipient = recipient if is_cover_note else None
     _set_body(message, rendered, _find_logo(branding, mail.files))
@@ -80,7 +80,7 @@ def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
     contact = headers.to_ascii_address(branding.contact)
     if contact and contact.isascii():
         message["Reply-To"] = contact
-    for name, group in listed.items():
+    for name, group in addresses.items():
         message[name] = ", ".join(map(_quote_address, group))
     message["Subject"] = rendered.subject
     # Our own ASCII values are set raw, which avoids parsing and refolding them.
@@ -90,7 +90,7 @@ def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
     message.set_raw(ID_HEADER, due.id)  # Amazon SES replaces the Message-ID.
     if due.request_id:
         message.set_raw("X-Request-Id", due.request_id)  # Links the email to its request in the logs.
-    if not is_cover_note:  # A person sends that one, and wants its acknowledgement.
+    if not is_cover_note:  # A person sends a cover note and wants to receive auto-replies to it.
         message.set_raw("Auto-Submitted", "auto-generated")  # RFC 3834: suppress auto-replies.
     message["Content-Language"] = due.language
     return message

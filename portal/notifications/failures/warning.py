@@ -29,7 +29,7 @@ class MailWarning:
 
 
 def get_mail_warning(session: Session, act: Actor) -> MailWarning:
-    """Return the facts for the warning, in one indexed statement. The caller must check permissions."""
+    """Return the data for the warning, in one indexed statement. The caller must check permissions."""
     return _load_mail_warning(session, resend.get_cutoff(act.at))
 
 

@@ -34,11 +34,11 @@ class SmtpConnection(smtplib.SMTP):
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
         """Open the socket. `smtplib.SMTP_SSL` overrides the same method."""
         if self._policy is None:
-            plain = socket.create_connection((host, port), timeout)
+            raw_socket = socket.create_connection((host, port), timeout)
         else:
-            plain = open_socket(host, port, reach=self._policy, seconds=timeout)
-            plain.settimeout(timeout)
-        return self._tls.wrap_socket(plain, server_hostname=host) if self._tls else plain
+            raw_socket = open_socket(host, port, reach=self._policy, seconds=timeout)
+            raw_socket.settimeout(timeout)
+        return self._tls.wrap_socket(raw_socket, server_hostname=host) if self._tls else raw_socket
 
     def submit(self, message: EmailMessage) -> None:
         """Send *message* to its recipient.
