@@ -47,7 +47,7 @@ from portal.signoffs.sign_on.lifecycle import erase_applicant, list_applicants
 
 @dataclass(frozen=True)
 class ErasurePreview:
-    """The effect of erasing ``person``: what blocks it (``refusals``), what goes and what stays.
+    """The effect of erasing ``person``: its blockers, the data deleted (``goes``) and retained (``stays``).
 
     Unless ``has_account``, ``person`` is built from a signature request or a list of signers.
     """

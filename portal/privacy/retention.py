@@ -130,11 +130,11 @@ def get_retention_days(key: str, settings: Mapping[str, Any]) -> int:
     rule = get_retention_rule(key)
     if rule.days is None or rule.choice is None:
         raise ValueError(f"{key} is not deleted after a time")
-    chosen = settings.get(rule.setting)
-    if not isinstance(chosen, int):
+    days = settings.get(rule.setting)
+    if not isinstance(days, int):
         return rule.days
     minimum, maximum = rule.choice
-    return min(max(chosen, minimum), maximum)
+    return min(max(days, minimum), maximum)
 
 
 def get_retention_period(key: str, settings: Mapping[str, Any]) -> timedelta:
@@ -143,7 +143,7 @@ def get_retention_period(key: str, settings: Mapping[str, Any]) -> timedelta:
 
 
 def describe_retention_period(kind: RetentionRule, settings: Mapping[str, Any]) -> LazyMessage:
-    """Describe the retention period for display."""
+    """Describe the retention period of the rule *kind* for display."""
     if kind.until is not None:
         return kind.until
     return msg_plural("%(n)s day", "%(n)s days", get_retention_days(kind.key, settings))

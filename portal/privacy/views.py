@@ -37,13 +37,14 @@ def privacy() -> ResponseReturnValue:
     """Show which personal data is stored, why, and for how long."""
     act = current_actor()
     association = db.read(members.find_association, act)
-    chosen = association.settings if association else {}
+    settings = association.settings if association else {}
     return render_template(
         "desk/privacy.html",
         kinds=retention.RETENTION_RULES,
         association=association,
         periods={
-            rule.key: retention.describe_retention_period(rule, chosen) for rule in retention.RETENTION_RULES
+            rule.key: retention.describe_retention_period(rule, settings)
+            for rule in retention.RETENTION_RULES
         },
         may_change=act.may(Permission.association_edit),
     )
@@ -76,12 +77,12 @@ def periods() -> ResponseReturnValue:
         if rule.setting not in request.form:  # An older client does not know every period.
             form[rule.setting].raw_data = [str(current_days[rule.setting])]
     if form.validate_on_submit():
-        chosen = {name: form[name].data for name in current_days}
+        new_days = {name: form[name].data for name in current_days}
         with form.catch_errors(Conflict):
             db.run(
                 members.update_association_settings,
                 current_actor(),
-                choices=chosen,
+                choices=new_days,
                 shown=form["shown"].data or "",
             )
             return flash_and_redirect(msg("Retention periods updated."), "desk.privacy")

@@ -50,7 +50,7 @@ _SIGN_IN_USERS: Final = {
         (_SIGNER, msg("Has a letter to sign.")),
     ),
 }
-"""The role and description of everyone a visitor needs to take the open letter to issue."""
+"""The role and description of each user that a visitor needs to get the open letter issued."""
 _ROLES: Final = [Role.signatory, Role.manager, Role.contributor]
 _JOINED_STATES: Final = frozenset({"joined", "submitted", "signed", "declined"})
 _SUBMITTED_STATES: Final = frozenset({"submitted", "signed", "declined"})
@@ -94,7 +94,7 @@ def ensure_demo_data(at: datetime, house: Installation, *, language: str = SOURC
 def list_sign_in_users(session: Session, act: Actor) -> tuple[DemoUser, ...]:
     """Return the enabled demo users who still have the demo authenticator and the published password.
 
-    The address alone proves nothing: a real user may have been invited under the same one.
+    The email address alone proves nothing: a real user may have been invited under the same one.
     """
     with_authenticator = _find_authenticator_emails(session, act)
     users = []
@@ -173,7 +173,7 @@ def _has_demo_password(session: Session, person_id: str) -> bool:
 
 
 def create_demo_data(at: datetime, house: Installation) -> str:
-    """Play the fictional campaign up to the middle of its vote, at times before *at*, and return its ID.
+    """Run the fictional campaign up to the middle of its vote, at times before *at*, and return its ID.
 
     Raises `PortalError` if the installation has an association, a user or a pending invitation.
     """
@@ -190,19 +190,19 @@ def create_demo_data(at: datetime, house: Installation) -> str:
         examples.load_example_brief("brief.toml", at.date()).encode(), "brief.toml"
     )
     system = system_actor(at - timedelta(days=20), "ja")
-    seats = _create_association(system, house, example)
-    staff = scenario.actor_for_seat(seats["staff"], at - timedelta(days=19))
-    rows, people = _create_members(staff, example)
+    staff_seats = _create_association(system, house, example)
+    staff = scenario.actor_for_seat(staff_seats["staff"], at - timedelta(days=19))
+    rows, signers = _create_members(staff, example)
     campaign = scenario.set_up_campaign(staff, brief, [row["id"] for row in rows], "gojuon")
     scenario.add_exhibits(staff, house, campaign.id, brief, load_example_screenshots())
     for number, row in enumerate(rows):
-        _join_campaign(people.get(row["slug"]), row, campaign.id, at - timedelta(days=15, hours=-7 * number))
-    staff = scenario.actor_for_seat(seats["staff"], at - timedelta(days=8))
+        _join_campaign(signers.get(row["slug"]), row, campaign.id, at - timedelta(days=15, hours=-7 * number))
+    staff = scenario.actor_for_seat(staff_seats["staff"], at - timedelta(days=8))
     revision = scenario.publish_draft(
         staff, campaign.id, brief, "最初の版です。ご意見をお寄せください。/ First revision; please comment."
     )
-    _add_discussion(people, seats["staff"], revision, at)
-    staff = scenario.actor_for_seat(seats["staff"], at - timedelta(days=6))
+    _add_discussion(signers, staff_seats["staff"], revision, at)
+    staff = scenario.actor_for_seat(staff_seats["staff"], at - timedelta(days=6))
     round_ = _open_round(staff, revision, at)
     db.run(
         campaigns.move_stage,
@@ -211,11 +211,11 @@ def create_demo_data(at: datetime, house: Installation) -> str:
         stage=campaigns.Stage.letter,
         reason="個別の申入れに回答がないため。/ Single requests went unanswered.",
     )
-    _invite_remaining_members(scenario.actor_for_seat(seats["staff"], at - timedelta(days=2)), rows)
+    _invite_remaining_members(scenario.actor_for_seat(staff_seats["staff"], at - timedelta(days=2)), rows)
     for number, row in enumerate(rows):
         if row["state"] in {"signed", "declined"}:
             _cast_vote(
-                scenario.actor_for_seat(people[row["slug"]], at - timedelta(days=5, hours=-17 * number)),
+                scenario.actor_for_seat(signers[row["slug"]], at - timedelta(days=5, hours=-17 * number)),
                 row,
                 round_.id,
             )
@@ -223,13 +223,13 @@ def create_demo_data(at: datetime, house: Installation) -> str:
 
 
 def _create_association(
-    system: Actor, house: Installation, example: Mapping[str, Any]
+    system: Actor, installation: Installation, example: Mapping[str, Any]
 ) -> dict[str, members.SeatView]:
-    scenario.set_up_association(system, house, example["association"])
+    scenario.set_up_association(system, installation, example["association"])
     seats = {}
     for row in example["people"]:
         seats[row["key"]] = seat = _create_user(system, None, row, [Role(role) for role in row["roles"]])
-        scenario.add_signature(scenario.actor_for_seat(seat, system.at), house, row)
+        scenario.add_signature(scenario.actor_for_seat(seat, system.at), installation, row)
     return seats
 
 
@@ -261,7 +261,7 @@ def _create_user(
 def _create_members(
     staff: Actor, example: Mapping[str, Any]
 ) -> tuple[list[dict[str, Any]], dict[str, members.SeatView]]:
-    rows, people = [], {}
+    rows, seats = [], {}
     for entry in example["member"]:
         row = members.MemberRow(
             names=entry["names"],
@@ -275,8 +275,8 @@ def _create_members(
         member = db.run(members.create_member, staff, row=row, require_reading=False)
         rows.append({**entry, "id": member.id})
         if entry["person"]["name"]:
-            people[entry["slug"]] = _create_user(staff, member.id, entry["person"], _ROLES)
-    return rows, people
+            seats[entry["slug"]] = _create_user(staff, member.id, entry["person"], _ROLES)
+    return rows, seats
 
 
 def _invite_remaining_members(staff: Actor, rows: list[dict[str, Any]]) -> None:
@@ -311,7 +311,7 @@ def _join_campaign(
 
 
 def _add_discussion(
-    people: Mapping[str, members.SeatView],
+    seats: Mapping[str, members.SeatView],
     staff: members.SeatView,
     revision: drafting.RevisionView,
     at: datetime,
@@ -319,7 +319,7 @@ def _add_discussion(
     """Add a member's comment with the staff's reply, and another member's undecided proposal."""
     comment = db.run(
         comments.add_comment,
-        scenario.actor_for_seat(people["takahashi"], at - timedelta(days=7)),
+        scenario.actor_for_seat(seats["takahashi"], at - timedelta(days=7)),
         revision_id=revision.id,
         language="ja",
         place=("facts", "p2"),
@@ -338,7 +338,7 @@ def _add_discussion(
     source = passages.get_passage(revision.document, "ja", place).source
     db.run(
         proposals.create_proposals,
-        scenario.actor_for_seat(people["ginga"], at - timedelta(days=1)),
+        scenario.actor_for_seat(seats["ginga"], at - timedelta(days=1)),
         revision_id=revision.id,
         language="ja",
         changes=[edits.make_rewording(place, source, source.replace(old_text, new_text))],

@@ -148,13 +148,17 @@ def _send_letter_to_publish(staff: Actor, signers: list[sending.Signer]) -> sign
 
 
 def _sign_letter(
-    signer: Actor, staff: Actor, round_: signoffs.RoundView, row: Mapping[str, Any], house: Installation
+    signer: Actor,
+    staff: Actor,
+    round_: signoffs.RoundView,
+    row: Mapping[str, Any],
+    installation: Installation,
 ) -> None:
     assert signer.member_id is not None
     campaign_id, member_id = round_.campaign_id, signer.member_id
     db.run(campaigns.answer_invitation, signer, campaign_id=campaign_id, member_id=member_id, join=True)
     logo = members.prepare_logo((EXAMPLE / "logos" / f"{row['slug']}.png").read_bytes())
-    db.run(members.set_member_logo, signer, member_id=member_id, png=logo, files=house.files)
+    db.run(members.set_member_logo, signer, member_id=member_id, png=logo, files=installation.files)
     submission = scenario.submit_works_file(signer, campaign_id, build_works_csv(row["works"]), "works.csv")
     db.run(works.accept_submissions, staff, campaign_id=campaign_id, submission_ids=[submission.id])
     naming, listing = ("unnamed", "withheld") if row["slug"] == _UNNAMED_SLUG else ("public", "public")

@@ -82,7 +82,7 @@ class EditionVerifier(ExitStack):
 def _summarize_edition(
     edition: str, record: Mapping[str, Any], result: verification.VerificationResult
 ) -> LazyMessage:
-    facts = {
+    params = {
         "edition": msg("Public edition") if edition == "public" else msg("Recipient edition"),
         "reference": record["reference"],
         "named": len(record["signatories"]["named"]),
@@ -91,10 +91,10 @@ def _summarize_edition(
     }
     if record["schedule"] is None:
         return msg(
-            "%(edition)s of %(reference)s (%(named)s of %(total)s members named): %(verdict)s", **facts
+            "%(edition)s of %(reference)s (%(named)s of %(total)s members named): %(verdict)s", **params
         )
     return msg(
         "%(edition)s of %(reference)s (%(named)s of %(total)s members named, %(works)s works): %(verdict)s",
         works=record["schedule"]["works"],
-        **facts,
+        **params,
     )

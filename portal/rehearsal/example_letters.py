@@ -58,8 +58,8 @@ def render_example_letter(jurisdiction: str) -> bytes:
     Raises `ValidationError` if the letter cannot be composed.
     """
     projection, schedule = build_example_projection(_build_example(jurisdiction), DAY, SIGNED_AT)
-    pictures = images.load_record_images(projection, load_example_images().__getitem__)
-    return render_letter_pdf(projection, schedule, pictures)
+    image_files = images.load_record_images(projection, load_example_images().__getitem__)
+    return render_letter_pdf(projection, schedule, image_files)
 
 
 def _build_example(name: str) -> ExampleLetter:

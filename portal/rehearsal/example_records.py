@@ -63,21 +63,19 @@ def build_example_projection(
     example: ExampleLetter, day: date, signed_at: str
 ) -> tuple[dict[str, Any], bytes]:
     """Return the record and the schedule of the recipient edition, or of a statement, dated *day*."""
-    signing = {member["slug"]: member for member in load_example_association()["member"] if member["works"]}
-    in_order = names.sort_members(
-        [_build_roll_member(member) for member in signing.values()], example.order_rule
-    )
+    entries = {member["slug"]: member for member in load_example_association()["member"] if member["works"]}
+    roll = names.sort_members([_build_roll_member(member) for member in entries.values()], example.order_rule)
     signatories = [
-        _build_signatory(member, signing[member.member_id], example, day - timedelta(days=2 + n % 4))
-        for n, member in enumerate(in_order)
+        _build_signatory(member, entries[member.member_id], example, day - timedelta(days=2 + n % 4))
+        for n, member in enumerate(roll)
     ]
     letter = _build_letter(example, len(signatories), day, signed_at)
     works = []
     if (brief := example.brief) is not None:
         works = [
             _build_work(member.member_id, work)
-            for member in in_order
-            for work in signing[member.member_id]["works"]
+            for member in roll
+            for work in entries[member.member_id]["works"]
         ]
         letter = replace(
             letter,
@@ -85,12 +83,12 @@ def build_example_projection(
             annexed=brief.translation is not None,
             delivery=brief.delivery,
             exhibits=_build_exhibits(brief),
-            coalition=_bind_coalition(brief, in_order, works),
+            coalition=_bind_coalition(brief, roll, works),
             has_schedule=True,
         )
-    full = records.build_full_record(letter, signatories, works, salt="00" * 32)
+    record = records.build_full_record(letter, signatories, works, salt="00" * 32)
     edition = records.EditionKind.public if is_statement(example.addressee) else records.EditionKind.addressee
-    return editions.project_record(full, edition, works)
+    return editions.project_record(record, edition, works)
 
 
 @cache
@@ -196,8 +194,8 @@ def _build_quorum(approved: int, languages: Sequence[str]) -> Mapping[str, Any]:
     }
 
 
-def _render_translations(sentence: LazyMessage, languages: Sequence[str]) -> dict[str, str]:
-    return {language: sentence.render(language) for language in languages}
+def _render_translations(message: LazyMessage, languages: Sequence[str]) -> dict[str, str]:
+    return {language: message.render(language) for language in languages}
 
 
 def _build_roll_member(entry: Mapping[str, Any]) -> RollMember:
@@ -252,7 +250,7 @@ def _build_exhibits(brief: Brief) -> tuple[records.ExhibitRecord, ...]:
 
     Only the rehearsal brief (Japan) has screenshots.
     """
-    stills = load_example_screenshots() if brief.jurisdiction == "jp" else ()
+    screenshots = load_example_screenshots() if brief.jurisdiction == "jp" else ()
     return tuple(
         records.ExhibitRecord(
             exhibit["title"],
@@ -260,10 +258,10 @@ def _build_exhibits(brief: Brief) -> tuple[records.ExhibitRecord, ...]:
             exhibit.get("sha256") or digest_of(exhibit),
             exhibit.get("url"),
             exhibit.get("note"),
-            picture=describe_image(still) if still else None,
+            picture=describe_image(screenshot) if screenshot else None,
             prompt=exhibit.get("prompt"),
             product_version=exhibit.get("version"),
             work=exhibit.get("work"),
         )
-        for exhibit, still in zip_longest(brief.as_json()["exhibits"], stills)
+        for exhibit, screenshot in zip_longest(brief.as_json()["exhibits"], screenshots)
     )

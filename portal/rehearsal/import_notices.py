@@ -94,12 +94,12 @@ def _describe_question(question: Question) -> LazyMessage:
     return msg("%(question)s Answer used: %(answer)s", question=question.prompt, answer=answer)
 
 
-def _add_remainder(listed: Sequence[LazyMessage], total: int) -> list[LazyMessage]:
-    if total == len(listed):
-        return list(listed)
+def _add_remainder(messages: Sequence[LazyMessage], total: int) -> list[LazyMessage]:
+    if total == len(messages):
+        return list(messages)
     return [
-        *listed,
+        *messages,
         msg_plural(
-            "%(n)s more message is not shown.", "%(n)s more messages are not shown.", total - len(listed)
+            "%(n)s more message is not shown.", "%(n)s more messages are not shown.", total - len(messages)
         ),
     ]

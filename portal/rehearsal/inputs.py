@@ -182,8 +182,8 @@ def check_output_folder(out: Path) -> None:
         raise _build_input_error(existing, msg("This folder is not writable."))
 
 
-def _build_input_error(path: Path, sentence: LazyMessage) -> ValidationError:
-    return ValidationError([FieldError(str(path), sentence)], _INVALID_INPUT)
+def _build_input_error(path: Path, message: LazyMessage) -> ValidationError:
+    return ValidationError([FieldError(str(path), message)], _INVALID_INPUT)
 
 
 def _read_bytes(path: Path) -> bytes:
@@ -226,7 +226,9 @@ def _read_letter(path: Path) -> ImportedLetter:
 def _choose_addressee(imported: ImportedLetter, addressee: Mapping[str, Any] | None) -> dict[str, Any]:
     """Return *addressee* or the letter's own. A salutation without either gets a fictional one."""
     language, text = next(iter(imported.texts.items()))
-    has_salutation = any(b.kind is BlockKind.salutation for section in text.sections for b in section.blocks)
+    has_salutation = any(
+        block.kind is BlockKind.salutation for section in text.sections for block in section.blocks
+    )
     if addressee is None and not imported.recipient_lines and has_salutation:
         addressee = build_addressee(["例示省" if language == "ja" else "Ministry of Examples"])
     return detect_addressee(imported, addressee)
@@ -304,9 +306,9 @@ def _read_members(path: Path, *, needs_codes: bool) -> members.ParsedMembersFile
     if problems:
         problems += _list_possible_causes(path, result.report)
         raise ValidationError(problems, msg("The member list is invalid. The rehearsal was not run."))
-    taken = {row.slug for row in result.rows}
-    unused = (code for number in count(1) if (code := f"member-{number}") not in taken)
-    return replace(result, rows=tuple(replace(row, slug=row.slug or next(unused)) for row in result.rows))
+    used_codes = {row.slug for row in result.rows}
+    free_codes = (code for number in count(1) if (code := f"member-{number}") not in used_codes)
+    return replace(result, rows=tuple(replace(row, slug=row.slug or next(free_codes)) for row in result.rows))
 
 
 def _read_logos(folder: Path, codes: list[str]) -> dict[str, bytes]:
@@ -341,11 +343,11 @@ def _read_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, ParsedL
             problems.append(FieldError(str(folder / f"{code}{SUFFIXES[0]}"), message))
             continue
         lists[code] = paths[0]
-        unused = msg(
+        skip_notice = msg(
             "This file was skipped because “%(name)s” is being used as this member’s works list.",
             name=paths[0].name,
         )
-        notices += [prefix_with_path(path, unused) for path in paths[1:]]
+        notices += [prefix_with_path(path, skip_notice) for path in paths[1:]]
     parsed = {}
     for code, path in lists.items():
         data = _read_bytes(path)
@@ -394,13 +396,13 @@ def _check_works_list(path: Path, result: spreadsheet.ReadResult) -> list[FieldE
     for row in result.rows:
         for column in TITLE_FIELDS:
             where = f"{path}, line {row.line}, column {headers.get(column, column.value)}"
-            text = {
+            titles = {
                 WorkField.title_main: row.title,
                 WorkField.title_ja: row.title_ja,
                 WorkField.title_en: row.title_en,
             }
             if column in headers:
-                problems += _check_printable(where, text[column])
+                problems += _check_printable(where, titles[column])
     return problems
 
 

@@ -224,9 +224,9 @@ def _use_temporary_installation(settings: Settings) -> Iterator[None]:
         mailer.configure_mailer(previous[1])
 
 
-def _get_or_none(current: Callable[[], T]) -> T | None:
+def _get_or_none(getter: Callable[[], T]) -> T | None:
     try:
-        return current()
+        return getter()
     except RuntimeError:
         return None
 
@@ -237,13 +237,13 @@ def _load_signature() -> bytes:
 
 
 def _create_context(
-    house: Installation, signature: bytes, make_worker: MakeWorker, report: ProgressReporter
+    installation: Installation, signature: bytes, make_worker: MakeWorker, report: ProgressReporter
 ) -> _RehearsalContext:
     """Create the association, a staff user, and an officer with this *signature*."""
-    settings, worker = house.settings, make_worker(house)
+    settings, worker = installation.settings, make_worker(installation)
     example = inputs.load_example_association()
     system = system_actor(datetime.now(UTC))
-    scenario.set_up_association(system, house, example["association"])
+    scenario.set_up_association(system, installation, example["association"])
     people = [
         (
             None,
@@ -255,8 +255,8 @@ def _create_context(
         if row["key"] in {"staff", "officer"}
     ]
     staff, officer = scenario.invite_and_accept(settings.outbox_dir, worker, system, people)
-    context = _RehearsalContext(settings, house, worker, report, staff, officer)
-    db.run(signatures.set_signature_image, context.officer(), image=signature, files=house.files)
+    context = _RehearsalContext(settings, installation, worker, report, staff, officer)
+    db.run(signatures.set_signature_image, context.officer(), image=signature, files=installation.files)
     return context
 
 
@@ -289,20 +289,20 @@ def _create_campaign_and_draft(
 ) -> tuple[str, drafting.RevisionView]:
     """Create the campaign and publish its letter. Return the campaign's ID and the revision."""
     brief, staff = rehearsal_input.facts, context.staff()
-    invited, order = member_ids.values(), rehearsal_input.order
+    invited_ids, order = member_ids.values(), rehearsal_input.order
     collects_works = rehearsal_input.lists is not None
     addressee, imported = rehearsal_input.addressee, rehearsal_input.letter
     with context.report.phase(msg("Letter and draft"), 2) as step:
         if imported is None:
             campaign = scenario.set_up_campaign(
-                staff, brief, invited, order, addressee=addressee, collects_works=collects_works
+                staff, brief, invited_ids, order, addressee=addressee, collects_works=collects_works
             )
             scenario.add_exhibits(staff, context.house, campaign.id, brief)
             letter = db.run(drafting.create_letter, staff, campaign_id=campaign.id, brief=brief)
         else:
             title = {"en": next(iter(imported.texts.values())).subject}
             campaign = scenario.start_campaign(
-                staff, title, addressee or {}, invited, order, collects_works=collects_works
+                staff, title, addressee or {}, invited_ids, order, collects_works=collects_works
             )
             letter = db.run(
                 create_imported_letter,
@@ -336,11 +336,11 @@ def _check_against_list(context: _RehearsalContext, campaign_id: str, path: Path
     context.worker.drain()
     check = db.fetch(published_lists.get_current_check, campaign_id)
     assert check is not None, "the list was validated with the other input"
-    counted = db.fetch(published_lists.list_counted, check.id, datetime.now(UTC))
+    matches = db.fetch(published_lists.list_counted, check.id, datetime.now(UTC))
     summary = msg(
         "Rows: %(rows)s. Identifier matches: %(count)s.",
         rows=check.row_count,
-        count=sum(map(len, counted.values())),
+        count=sum(map(len, matches.values())),
     )
     for message in (*map(message_from_json, check.reading), summary):
         _print_notice(context.report, prefix_with_path(path, message))
@@ -425,18 +425,18 @@ def _collect_results(context: _RehearsalContext, issue: IssueView) -> dict[str, 
     proof = db.fetch(verification.get_log_proof, issue.id)
     checkpoint = db.fetch(log.get_latest_checkpoint)
     assert checkpoint is not None, "one is signed after sealing"
-    written = {
+    results = {
         "checkpoint": checkpoint.text.encode(),
         "log.vkey": f"{context.house.log_key.vkey}\n".encode(),
         "seal.pem": context.house.sealer.pem().encode(),
     }
     for view in issue.editions:
         _, projection = db.read(letters.get_edition, staff, issue_id=issue.id, name=view.edition)
-        written |= {
+        results |= {
             f"letter.{view.edition}.pdf": files.get(view.file_digest),
             f"record.{view.edition}.json": canonical_json(projection),
             f"letter.{view.edition}.tlog-proof": proof.encode(),
         }
         if projection["schedule"]:
-            written[f"schedule.{view.edition}.csv"] = files.get(view.schedule_digest)
-    return written
+            results[f"schedule.{view.edition}.csv"] = files.get(view.schedule_digest)
+    return results

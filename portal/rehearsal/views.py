@@ -1,4 +1,4 @@
-"""The ways into the demo: sign in with one click, open a signer's email, and verify a sample.
+"""Entry points of the demo: sign in with one click, open a signer's email, and verify a sample.
 
 To sign in, the server passes the demo user's password and a one-time code to the ordinary checks, so
 sessions, the log and receipts record only factors that were verified.
@@ -114,7 +114,7 @@ def verify_sample() -> ResponseReturnValue:
     """Verify the sample's PDF as if the visitor had uploaded it."""
     if (sample := find_demo_sample()) is None:
         raise NotFound
-    house = current_installation()
+    installation = current_installation()
     page = db.fetch(letters.get_public_letter, sample.reference)
-    checked = verification.check_upload(house.files.get(page.edition.file_digest), house=house)
-    return render_template("letters/verify.html", form=VerifyForm(), lookup=ReferenceForm(), checked=checked)
+    result = verification.check_upload(installation.files.get(page.edition.file_digest), house=installation)
+    return render_template("letters/verify.html", form=VerifyForm(), lookup=ReferenceForm(), checked=result)

@@ -65,8 +65,8 @@ def _write_copy(key: LogKey, path: Path, act: Actor) -> None:
             checkpoint = verify_checkpoint(previous.decode(errors="replace"), *key.verifiers)
         except NoteError:
             # It belongs to another log, such as the one that was lost, and may be its only trace.
-            archived = path.with_name(f"checkpoint.{sha256(previous).hexdigest()[:12]}.old")
-            write_file_atomically(archived, previous, 0o600, replace=True)
+            archive_path = path.with_name(f"checkpoint.{sha256(previous).hexdigest()[:12]}.old")
+            write_file_atomically(archive_path, previous, 0o600, replace=True)
         else:
             db.read(_require_extension, act, checkpoint)
     # Read it last, so that it is at least as new as the one that it replaces.

@@ -58,10 +58,10 @@ def create_backup(
             for name in dump.list_table_names(connection)
         }
         required = list_required_digests(session)
-        stored = list_referenced_digests(session, act, where=db.PERMANENT_FILES) & frozenset(
+        stored_digests = list_referenced_digests(session, act, where=db.PERMANENT_FILES) & frozenset(
             house.files.digests()
         )
-        missing = tuple(_write_files(writer, "files", house.files, stored | required))
+        missing = tuple(_write_files(writer, "files", house.files, stored_digests | required))
         temporary = list_referenced_digests(session, act, where=db.TEMPORARY_FILES) & frozenset(
             house.passing.digests()
         )
@@ -85,14 +85,19 @@ def create_backup(
                 "fingerprint": key_encryption.fingerprint_secret(house.settings.secret_key, salt),
             },
         }
-    files = len(stored | required) - len(missing) + len(temporary - expired)
+    files = len(stored_digests | required) - len(missing) + len(temporary - expired)
     return BackupSummary(entries, sum(rows.values()), files, missing)
 
 
-def _read_key_files(house: Installation, checkpoint: str) -> dict[str, bytes]:
+def _read_key_files(installation: Installation, checkpoint: str) -> dict[str, bytes]:
     """Return the files of the key directory, with the backup's checkpoint as the last signed one."""
-    key_files = {path.name: path.read_bytes() for path in house.settings.keys_dir.iterdir() if path.is_file()}
-    return key_files | {"checkpoint.last": checkpoint.encode(), "secret": house.settings.secret_key.encode()}
+    key_files = {
+        path.name: path.read_bytes() for path in installation.settings.keys_dir.iterdir() if path.is_file()
+    }
+    return key_files | {
+        "checkpoint.last": checkpoint.encode(),
+        "secret": installation.settings.secret_key.encode(),
+    }
 
 
 def _write_files(

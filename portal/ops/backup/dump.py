@@ -23,7 +23,7 @@ from portal.db import Database, disable_timeouts
 
 ALEMBIC_TABLE: Final = "alembic_version"
 """Alembic's version table, which is not dumped."""
-_BATCH: Final = 2_000
+_BATCH_SIZE: Final = 2_000
 
 
 @contextmanager
@@ -51,7 +51,7 @@ def read_schema_revision(connection: sa.Connection) -> str:
 def dump_table(connection: sa.Connection, table: str) -> Iterator[str]:
     """Yield the table as JSON lines, fetching rows in batches."""
     encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), default=_encode_value).encode
-    query = sa.text(f'SELECT * FROM "{table}"').execution_options(yield_per=_BATCH)  # noqa: S608 - the name comes from the schema
+    query = sa.text(f'SELECT * FROM "{table}"').execution_options(yield_per=_BATCH_SIZE)  # noqa: S608 - the name comes from the schema
     rows = connection.execute(query)
     yield encode(list(rows.keys()))
     for row in rows:
@@ -88,9 +88,9 @@ def begin_bulk_load(database: Database) -> Iterator[sa.Connection]:
         try:
             with connection.begin():
                 disable_timeouts(connection)
-                keys = [] if database.is_sqlite else _drop_foreign_keys(connection)
+                foreign_keys = [] if database.is_sqlite else _drop_foreign_keys(connection)
                 yield connection
-                for table, name, definition in keys:
+                for table, name, definition in foreign_keys:
                     connection.exec_driver_sql(f'ALTER TABLE {table} ADD CONSTRAINT "{name}" {definition}')
                 if database.is_sqlite and connection.exec_driver_sql("PRAGMA foreign_key_check").first():
                     raise ValueError("the restored rows violate a foreign key")
@@ -123,7 +123,7 @@ def load_table(connection: sa.Connection, table: str, text: Iterable[str]) -> in
     count = 0
     if connection.dialect.name == "sqlite":
         placeholders = ", ".join("?" * len(columns))
-        while batch := list(islice(rows, _BATCH)):
+        while batch := list(islice(rows, _BATCH_SIZE)):
             driver.executemany(f'INSERT INTO "{table}" ({column_list}) VALUES ({placeholders})', batch)  # noqa: S608
             count += len(batch)
         return count

@@ -60,12 +60,12 @@ def verify_stored_files(digests: Iterable[str], files: FileStore) -> list[tuple[
 
     Call this outside a transaction, because it can take hours.
     """
-    bad = []
+    failures = []
     for digest in sorted(digests):
         try:
             files.get(digest)
         except NotFound as error:
-            bad.append((False, msg("%(digest)s: %(reason)s", digest=digest, reason=error.sentence)))
+            failures.append((False, msg("%(digest)s: %(reason)s", digest=digest, reason=error.sentence)))
         except StorageUnavailableError as error:
             return [(False, error.sentence)]
-    return bad or [(True, msg("All stored files are present and match their hashes."))]
+    return failures or [(True, msg("All stored files are present and match their hashes."))]

@@ -38,13 +38,13 @@ def encrypt_key_files(files: Mapping[str, bytes], passphrase: str) -> bytes:
 
 def decrypt_key_files(data: bytes, passphrase: str) -> dict[str, bytes]:
     """Decrypt the output of `encrypt_key_files`. Raises `PortalError` for a wrong passphrase."""
-    salt, nonce, rest = (
+    salt, nonce, encrypted = (
         data[:_SALT_BYTES],
         data[_SALT_BYTES : _SALT_BYTES + _NONCE_BYTES],
         data[_SALT_BYTES + _NONCE_BYTES :],
     )
     try:
-        plain = ChaCha20Poly1305(_derive_key(passphrase, salt)).decrypt(nonce, rest, _ASSOCIATED_DATA)
+        plain = ChaCha20Poly1305(_derive_key(passphrase, salt)).decrypt(nonce, encrypted, _ASSOCIATED_DATA)
     except InvalidTag as error:
         raise PortalError(msg("The key passphrase is incorrect.")) from error
     return {name: b64decode(value) for name, value in json.loads(plain).items()}

@@ -32,9 +32,9 @@ def owns_file_stores(act: Actor, *, house: Installation) -> bool:
 
     Raises `StorageUnavailableError`.
     """
-    name = db.read(get_installation_id, act, house=house)
+    owner_id = db.read(get_installation_id, act, house=house)
     # A list, not a generator: both stores must get their owner mark.
-    owned = [store.claim_cleanup(name) for store in (house.files, house.passing)]
+    owned = [store.claim_cleanup(owner_id) for store in (house.files, house.passing)]
     return all(owned)
 
 

@@ -67,7 +67,7 @@ def recover_from_backup(
         mailer.configure_mailer(delivery.create_mailer(house.settings))  # The secret key may have changed.
         effective = get_effective_installation(house)  # The backup may contain an uploaded seal.
         votes, unscheduled, checkpoint = db.run(
-            _start_new_log, act, house=effective, manifest=backup.manifest, former=former
+            _start_new_log, act, installation=effective, manifest=backup.manifest, former=former
         )
         house.log_key.save_checkpoint(checkpoint)
         restored = restore.finish_restore(loaded, act, house=house)
@@ -75,21 +75,23 @@ def recover_from_backup(
     return RecoveryResult(restored, db.read(recovery.list_recoveries, act)[-1], house, votes, unscheduled)
 
 
-def _ensure_keys(house: Installation, backup: BackupReader, passphrase: str | None) -> Installation:
+def _ensure_keys(installation: Installation, backup: BackupReader, passphrase: str | None) -> Installation:
     """Load the backup's keys, unless an earlier recovery in this keys folder has retired them."""
-    if any(backup.manifest["log"]["key"] in log.vkeys for log in recovery.list_former_logs(house.log_key)):
-        restore.require_matching_secret(house.settings.secrets, backup)
-        return house
-    return restore.ensure_keys(house, backup, passphrase)
+    if any(
+        backup.manifest["log"]["key"] in log.vkeys for log in recovery.list_former_logs(installation.log_key)
+    ):
+        restore.require_matching_secret(installation.settings.secrets, backup)
+        return installation
+    return restore.ensure_keys(installation, backup, passphrase)
 
 
 def _describe_former_logs(
-    house: Installation, manifest: Mapping[str, Any], path: Path, newest: str | None
+    installation: Installation, manifest: Mapping[str, Any], path: Path, newest: str | None
 ) -> list[FormerLog]:
     """Return the logs to retire, starting with the backup's. Raises `PortalError` for a foreign *newest*."""
     notes = [manifest["checkpoint"], manifest.get("closing_checkpoint"), newest]
     logs = recovery.describe_logs(
-        house.log_key, [*filter(None, notes), *restore.read_checkpoints_beside(path)]
+        installation.log_key, [*filter(None, notes), *restore.read_checkpoints_beside(path)]
     )
     if newest is not None and not any(recovery.is_signed_in(former, newest) for former in logs):
         raise PortalError(msg("The file given with --checkpoint does not contain a checkpoint of this log."))
@@ -109,21 +111,21 @@ def _start_new_log(
     session: Session,
     act: Actor,
     *,
-    house: Installation,
+    installation: Installation,
     manifest: Mapping[str, Any],
     former: Sequence[FormerLog],
 ) -> tuple[int, tuple[str, ...], str]:
     """Log the gap and limit its effects. Return the open votes, unscheduled letters and first checkpoint."""
     backup_at = datetime.fromisoformat(manifest["made_at"])
     payload = recovery.build_entry_payload(
-        house.log_key,
+        installation.log_key,
         former,
         backup={
             "at": format_entry_time(backup_at),
             "size": manifest["log"]["entries"],
             "root": manifest["log"]["root"],
         },
-        seal=house.sealer.pem(),
+        seal=installation.sealer.pem(),
         unsealed=list(letters.list_unsealed_issues(session).values()),
     )
     if (closing := manifest.get("closing_checkpoint")) and recovery.is_signed_in(former[0], closing):
@@ -150,4 +152,4 @@ def _start_new_log(
                 "unscheduled": unscheduled,
             },
         )
-    return votes, tuple(unscheduled), log.sign_first_checkpoint(session, act, house.log_key)
+    return votes, tuple(unscheduled), log.sign_first_checkpoint(session, act, installation.log_key)

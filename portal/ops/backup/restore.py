@@ -106,13 +106,13 @@ def load_backup(
     if problems:
         db.run_migrations(database, "base", down=True)
         raise InconsistentBackupError(problems)
-    needed = db.fetch(list_required_digests)
+    required = db.fetch(list_required_digests)
     return RestoreResult(
         made_at=datetime.fromisoformat(backup.manifest["made_at"]),
         entries=backup.manifest["log"]["entries"],
         letters=db.fetch(register_check.count_sealed_letters),
         files=sum(map(len, files.values())),
-        missing=tuple(sorted(needed.union(backup.manifest["missing"]).difference(files["files"]))),
+        missing=tuple(sorted(required.union(backup.manifest["missing"]).difference(files["files"]))),
         may_sweep=not had_files,
     )
 
@@ -159,9 +159,9 @@ def require_matching_secret(local_secrets: Iterable[str], backup: BackupReader) 
         )
 
 
-def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | None) -> Installation:
-    folder = house.settings.keys_dir
-    if house.log_key.memory.exists():
+def _restore_keys(installation: Installation, backup: BackupReader, passphrase: str | None) -> Installation:
+    folder = installation.settings.keys_dir
+    if installation.log_key.memory.exists():
         raise PortalError(
             msg(
                 "The keys in %(folder)s have been used to sign a different log. Set RENSHO_DATA to "
@@ -181,8 +181,8 @@ def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | N
         raise PortalError(msg("The backup includes the keys. Use --keys to supply their passphrase."))
     keys = key_encryption.decrypt_key_files(backup.data("keys"), passphrase)
     # The secret was generated here, not configured.
-    is_generated = _read_text_if_exists(folder / "secret") == house.settings.secret_key
-    secret = keys["secret"].decode() if is_generated else house.settings.secret_key
+    is_generated = _read_text_if_exists(folder / "secret") == installation.settings.secret_key
+    secret = keys["secret"].decode() if is_generated else installation.settings.secret_key
     require_matching_secret((secret,), backup)
     for seal_file in ("seal.p12", "seal.pem"):  # These depend on the local secret, which is replaced too.
         (folder / seal_file).unlink(missing_ok=True)
@@ -190,14 +190,14 @@ def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | N
     for name in sorted(keys, key=lambda file_name: (file_name == "checkpoint.last", file_name == "log.seed")):
         write_file_atomically(folder / Path(name).name, keys[name], 0o600, replace=True)
     try:
-        installation = open_installation(replace(house.settings, secret_key=secret))
+        restored = open_installation(replace(installation.settings, secret_key=secret))
     except (NoteError, SealKeyError) as error:
         raise PortalError(error.sentence) from error
-    if installation.log_key.vkey != backup.manifest["log"]["key"]:
+    if restored.log_key.vkey != backup.manifest["log"]["key"]:
         raise InvalidBackupError(
             msg("The backup is damaged: %(part)s does not match the original.", part="keys")
         )
-    return installation
+    return restored
 
 
 def _read_text_if_exists(path: Path) -> str | None:
@@ -205,10 +205,10 @@ def _read_text_if_exists(path: Path) -> str | None:
 
 
 def _reject_outdated_backup(
-    house: Installation, manifest: Mapping[str, Any], newest: str | None, beside: Iterable[str]
+    installation: Installation, manifest: Mapping[str, Any], newest: str | None, saved_notes: Iterable[str]
 ) -> None:
     """Raise `log.LogInconsistentError` before restoring, if the backup predates a signed checkpoint."""
-    key = house.log_key
+    key = installation.log_key
     try:
         last = key.read_last_checkpoint()
         if newest is not None:
@@ -218,7 +218,7 @@ def _reject_outdated_backup(
                 last = checkpoint
     except NoteError as error:
         raise PortalError(error.sentence) from error
-    for note in beside:
+    for note in saved_notes:
         with suppress(NoteError):  # The folder may also hold checkpoints of other logs.
             checkpoint = verify_checkpoint(note, *key.verifiers)
             last = checkpoint if last is None or checkpoint.size > last.size else last
@@ -237,8 +237,8 @@ def _reject_outdated_backup(
 # --- Files and tables ---
 
 
-def _restore_files(house: Installation, backup: BackupReader, folder: str) -> Iterator[str]:
-    store = house.files if folder == "files" else house.passing
+def _restore_files(installation: Installation, backup: BackupReader, folder: str) -> Iterator[str]:
+    store = installation.files if folder == "files" else installation.passing
     for name in backup.names(f"{folder}/"):
         data = backup.data(f"{folder}/{name}")
         digest = store.put(data)

@@ -82,8 +82,8 @@ def run_scheduled_backup(installation: Installation, folder: Path, act: Actor) -
         return
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        name = db.read(get_installation_id, act, house=installation)
-        prefix = f"rensho-{sha256(name.encode()).hexdigest()[:12]}"
+        installation_id = db.read(get_installation_id, act, house=installation)
+        prefix = f"rensho-{sha256(installation_id.encode()).hexdigest()[:12]}"
         with _try_lock(folder / f".{prefix}.lock") as is_locked:
             if is_locked:
                 _back_up(installation, folder, prefix, act)
@@ -149,8 +149,8 @@ def _record_success(session: Session, act: Actor, details: Mapping[str, Any]) ->
 def _delete_old_backups(newest: Path, prefix: str, keep: int) -> None:
     """Leave *keep* backups. *newest* is always one of them, even if the clock was set back."""
     pattern = re.compile(rf"{re.escape(prefix)}-\d{{8}}T\d{{6}}Z\.rensho")
-    others = [path for path in newest.parent.iterdir() if pattern.fullmatch(path.name) and path != newest]
-    for path in sorted(others, reverse=True)[keep - 1 :]:
+    old_paths = [path for path in newest.parent.iterdir() if pattern.fullmatch(path.name) and path != newest]
+    for path in sorted(old_paths, reverse=True)[keep - 1 :]:
         try:
             path.unlink(missing_ok=True)
         except OSError:  # The new backup is good; write-once storage rejects every deletion.
@@ -173,8 +173,8 @@ def describe_backup(path: Path, summary: BackupSummary, *, has_keys: bool) -> di
 
 def find_last_backup(stored: Mapping[str, Record]) -> Record | None:
     """Return the record of the latest backup, manual or scheduled."""
-    found = (stored.get(operation) for operation in (Operation.manual_backup, Operation.scheduled_backup))
-    return max(filter(None, found), key=lambda record: record.at, default=None)
+    backups = (stored.get(operation) for operation in (Operation.manual_backup, Operation.scheduled_backup))
+    return max(filter(None, backups), key=lambda record: record.at, default=None)
 
 
 def describe_failure(error: Exception) -> dict[str, Any]:

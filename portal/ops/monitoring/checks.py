@@ -36,7 +36,7 @@ from portal.rehearsal.demo import check_demo_accounts
 MAX_WORKER_DELAY: Final = timedelta(minutes=15)
 """How long work may wait before the worker is presumed to have stopped."""
 _FULL_HEALTH_CHECKS: Final = frozenset({"files", "log"})
-"""The first writes a file. The second needs a transaction of its own, which a GET request does not have."""
+"""``files`` writes a file. ``log`` needs a transaction of its own, which a GET request does not have."""
 
 
 class Level(StrEnum):
@@ -155,10 +155,10 @@ def _has_overdue_work(session: Session, act: Actor, *, is_mail_held: bool) -> bo
 
 
 def _verify_log(session: Session, _act: Actor, installation: Installation) -> list[Finding]:
-    checked = integrity.verify_log(session, installation.log_key)
-    if checked.is_intact:
+    result = integrity.verify_log(session, installation.log_key)
+    if result.is_intact:
         return [Finding(Level.passed, msg("The log is intact (%(n)s entries).", n=log.get_log_size(session)))]
-    return [Finding(Level.error, problem) for problem in checked.problems]
+    return [Finding(Level.error, problem) for problem in result.problems]
 
 
 # --- Backups ---
@@ -238,10 +238,10 @@ def _check_schedule(settings: Settings, stored: Mapping[str, Record], act: Actor
 
 
 def _is_overdue(settings: Settings, last: Record | None, attempt: Record | None, act: Actor) -> bool:
-    limit = act.at - GRACE_PERIOD
+    cutoff = act.at - GRACE_PERIOD
     if last is None:  # The first backup is due as soon as a worker starts.
-        return attempt is not None and datetime.fromisoformat(attempt.details["since"]) < limit
-    return last.at < db.read(schedule.get_last_backup_time, replace(act, at=limit), settings=settings)
+        return attempt is not None and datetime.fromisoformat(attempt.details["since"]) < cutoff
+    return last.at < db.read(schedule.get_last_backup_time, replace(act, at=cutoff), settings=settings)
 
 
 def _format_time(at: datetime) -> str:

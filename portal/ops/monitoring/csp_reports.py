@@ -111,7 +111,7 @@ def _describe_blocked(body: Mapping[str, Any]) -> str:
 
 
 class CspLogThrottle:
-    """Limits logging to each violation once an hour, and to `MOST` distinct violations per hour."""
+    """Limits logging to each violation once per `AGAIN` (an hour), and to `MOST` violations in that time."""
 
     MOST: Final = 50
     AGAIN: Final = timedelta(hours=1)

@@ -66,32 +66,32 @@ class HealthCheck:
         return HealthCheckResult(self.name, problem is None, problem or self.well)
 
 
-def _check_database(_house: Installation, _act: Actor) -> LazyMessage | None:
+def _check_database(_installation: Installation, _act: Actor) -> LazyMessage | None:
     db.fetch(db.get_server_time)
     if db.get_database().lacks_standby:
         return msg("Changes cannot be saved because the synchronous standby database is not responding.")
     return None
 
 
-def _check_migrations(_house: Installation, _act: Actor) -> LazyMessage | None:
+def _check_migrations(_installation: Installation, _act: Actor) -> LazyMessage | None:
     if db.is_schema_behind(db.get_database()):
         return msg("The database has pending migrations. Run `rensho init`.")
     return db.check_schema_compatibility(db.get_database())
 
 
-def _check_file_store(house: Installation, _act: Actor) -> LazyMessage | None:
+def _check_file_store(installation: Installation, _act: Actor) -> LazyMessage | None:
     """Store, read back and delete a file with unique content."""
     data = f"Rensho storage check {new_id()}\n".encode()
-    digest = house.files.put(data)
+    digest = installation.files.put(data)
     try:
-        stored = house.files.get(digest)
+        stored = installation.files.get(digest)
     finally:
-        house.files.remove(digest)
+        installation.files.remove(digest)
     return None if stored == data else msg("Data written to file storage could not be read back correctly.")
 
 
-def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
-    sealer = house.current().sealer
+def _check_seal(installation: Installation, act: Actor) -> LazyMessage | None:
+    sealer = installation.current().sealer
     problem = sealer.problem(act.at)
     if problem is not None:
         return problem
@@ -104,7 +104,7 @@ def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
     return None
 
 
-def _check_clock(_house: Installation, act: Actor) -> LazyMessage | None:
+def _check_clock(_installation: Installation, act: Actor) -> LazyMessage | None:
     """Compare this machine's clock with the database server's, if any, and with the latest log entry."""
 
     def read_times(session: Session, act: Actor) -> tuple[datetime | None, datetime | None]:
@@ -119,8 +119,8 @@ def _check_clock(_house: Installation, act: Actor) -> LazyMessage | None:
     return None
 
 
-def _check_log(house: Installation, _act: Actor) -> None:
-    db.fetch(log.require_consistent, house.log_key)
+def _check_log(installation: Installation, _act: Actor) -> None:
+    db.fetch(log.require_consistent, installation.log_key)
 
 
 HEALTH_CHECKS: Final = (
@@ -153,9 +153,9 @@ class _CheckRun:
         self.finished = threading.Event()
         threading.Thread(target=self._run, args=(house,), name="readiness", daemon=True).start()
 
-    def _run(self, house: Installation) -> None:
+    def _run(self, installation: Installation) -> None:
         try:
-            for result in run_health_checks(house, datetime.now(UTC)):
+            for result in run_health_checks(installation, datetime.now(UTC)):
                 self.results[result.name] = result.good
         finally:
             self.finished.set()
@@ -176,11 +176,11 @@ class ReadinessProbe:
     def answer(self) -> Mapping[str, bool]:
         """Return each check's result by name, within `READINESS_TIMEOUT`. An unfinished check fails."""
         with self._lock:
-            last = self._last_run
-            if last is None or last.age > (
-                READINESS_CACHE_SECONDS if last.finished.is_set() else ABANDON_AFTER_SECONDS
+            run = self._last_run
+            if run is None or run.age > (
+                READINESS_CACHE_SECONDS if run.finished.is_set() else ABANDON_AFTER_SECONDS
             ):
-                last = self._last_run = _CheckRun(self._installation)
-        last.finished.wait(max(0.0, READINESS_TIMEOUT - last.age))
-        results = dict(last.results)
+                run = self._last_run = _CheckRun(self._installation)
+        run.finished.wait(max(0.0, READINESS_TIMEOUT - run.age))
+        results = dict(run.results)
         return {check.name: results.get(check.name, False) for check in HEALTH_CHECKS}

@@ -69,10 +69,10 @@ class PlainLogFormatter(_RedactingFormatter):
 
     def format(self, record: logging.LogRecord) -> str:
         facts = dict(self.facts(record))
-        head = f"{facts.pop('at')} {facts.pop('level'):7} {facts.pop('event')}"
-        where = facts.pop("where", ())
-        text = " ".join((head, *(f"{name}={_quote_value(value)}" for name, value in facts.items())))
-        return "\n    ".join((text, *where))
+        prefix = f"{facts.pop('at')} {facts.pop('level'):7} {facts.pop('event')}"
+        frames = facts.pop("where", ())
+        text = " ".join((prefix, *(f"{name}={_quote_value(value)}" for name, value in facts.items())))
+        return "\n    ".join((text, *frames))
 
 
 def _quote_value(value: Any) -> str:

@@ -97,8 +97,8 @@ def _lock_metrics_dir(folder: Path) -> Any:
     except BlockingIOError:
         pass
     else:
-        for old in folder.glob("*.db"):
-            old.unlink(missing_ok=True)
+        for stale_file in folder.glob("*.db"):
+            stale_file.unlink(missing_ok=True)
     fcntl.flock(lock_file, fcntl.LOCK_SH)
     return lock_file
 
@@ -123,8 +123,8 @@ class _DatabaseCollector(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics. Called once per scrape."""
         gauge = GaugeMetricFamily("rensho_check", "1 if the /readyz check passes.", labels=["check"])
-        for name, good in self._checks.items():
-            gauge.add_metric([name], float(good))
+        for name, is_ok in self._checks.items():
+            gauge.add_metric([name], float(is_ok))
         yield gauge
         if self._checks.get("database") and self._checks.get("migrations"):
             yield from db.read(_read_database_metrics, system_actor(datetime.now(UTC)))
@@ -135,8 +135,8 @@ def _read_database_metrics(session: Session, act: Actor) -> Sequence[Metric]:
     waiting = {name: backlog.waiting for name, backlog in queues.items()}
     oldest = {name: backlog.oldest.total_seconds() for name, backlog in queues.items()}
     failed = {name: backlog.given_up for name, backlog in queues.items()}
-    signed = log.get_latest_checkpoint(session)
-    entries = {"all": log.get_log_size(session), "signed": signed.size if signed else 0}
+    checkpoint = log.get_latest_checkpoint(session)
+    entries = {"all": log.get_log_size(session), "signed": checkpoint.size if checkpoint else 0}
     seconds = metrics.list_sealing_durations(session, act)
     return (
         _build_gauge("rensho_queue_waiting", "Items that are due and unfinished.", "queue", waiting),

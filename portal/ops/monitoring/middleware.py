@@ -29,6 +29,7 @@ class RequestLogMiddleware:
 
     With *trusts*, meaning that a proxy sets the header, an incoming ``X-Request-Id`` is used if it is a UUID
     or 32 hexadecimal digits. Otherwise it is ignored, because a client could give two requests the same id.
+    *measures* is the metrics recorder, if metrics are enabled.
     """
 
     def __init__(
@@ -43,9 +44,9 @@ class RequestLogMiddleware:
         environ[REQUEST_ID_KEY] = request_id
         status = ["500"]
 
-        def start(line: str, headers: list[tuple[str, str]], *more: Any) -> Any:
+        def start(line: str, headers: list[tuple[str, str]], *exc_info: Any) -> Any:
             status[0] = line[:3]
-            return start_response(line, [*headers, ("X-Request-Id", request_id)], *more)
+            return start_response(line, [*headers, ("X-Request-Id", request_id)], *exc_info)
 
         started = time.perf_counter()
         with correlation_scope(request_id):

@@ -54,7 +54,7 @@ def init(app: Flask, house: Installation, measures: MetricsRecorder | None) -> N
     def readyz() -> Response:
         """Return one line per check. The endpoint is public, so it gives names and results only."""
         results = readiness.answer()
-        lines = "".join(f"{name}: {'ok' if good else 'not ok'}\n" for name, good in results.items())
+        lines = "".join(f"{name}: {'ok' if is_ok else 'not ok'}\n" for name, is_ok in results.items())
         return Response(lines, 200 if all(results.values()) else 503, mimetype="text/plain")
 
     def metrics() -> Response:
@@ -73,7 +73,7 @@ def init(app: Flask, house: Installation, measures: MetricsRecorder | None) -> N
     _register_csp_endpoint(app, measures)
 
 
-def _register_csp_endpoint(app: Flask, measures: MetricsRecorder | None) -> None:
+def _register_csp_endpoint(app: Flask, recorder: MetricsRecorder | None) -> None:
     """Register the endpoint that receives Content Security Policy violation reports."""
     throttle = csp_reports.CspLogThrottle()
 
@@ -81,8 +81,8 @@ def _register_csp_endpoint(app: Flask, measures: MetricsRecorder | None) -> None
         """Count the reports and log each distinct one once an hour. The sender is not identified."""
         now = datetime.now(UTC)
         for violation in csp_reports.parse_csp_reports(request.get_data(), request.host, _match_route):
-            if measures is not None:
-                measures.violation(violation.directive)
+            if recorder is not None:
+                recorder.violation(violation.directive)
             if throttle.is_new(violation, now):
                 facts = {
                     "event": "kept out",

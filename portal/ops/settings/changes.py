@@ -29,7 +29,10 @@ _NOT_CREDENTIALS: Final = frozenset({"RENSHO_MAIL_FROM", "RENSHO_MAIL_RATE", "RE
 
 
 def require_editable(act: Actor, settings: Settings, section: Section, *, needs_proof: bool = True) -> None:
-    """Check the actor's permission, and raise `Conflict` if the environment decides *section*."""
+    """Check the actor's permission, and raise `Conflict` if the environment overrides *section*.
+
+    *needs_proof* also requires step-up authentication.
+    """
     require_permission(act, PERMISSION, to_look=True)
     if is_overridden(settings, section):
         raise Conflict(msg("These settings cannot be changed here. Contact the portal operator."))
@@ -59,17 +62,17 @@ def save_server(
     elsewhere. *secret_fields* maps the name of each secret to the form field that errors refer to.
     """
     require_editable(act, settings, section)
-    before = _load_values(session, settings, section)
-    is_same_account = _get_account(before) == _get_account(values)
+    old_values = _load_values(session, settings, section)
+    is_same_account = _get_account(old_values) == _get_account(values)
     merged, problems = dict(values), []
     for name in (name for name, value in values.items() if _is_secret(name) and not value):
-        if name not in before:
+        if name not in old_values:
             problems.append(FieldError(secret_fields[name], msg("This field is required.")))
         elif not is_same_account:
             message = msg("Enter this again, because you changed the server or account.")
             problems.append(FieldError(secret_fields[name], message))
         else:
-            merged[name] = before[name]
+            merged[name] = old_values[name]
     if problems:
         raise ValidationError(problems)
     try:

@@ -125,7 +125,7 @@ def has_stored_mail_server() -> bool:
 
 
 def is_overridden(settings: Settings, section: Section) -> bool:
-    """Return whether the environment decides *section*, so that stored values are ignored."""
+    """Return whether the environment overrides *section*, so that stored values are ignored."""
     if section is Section.mail:
         return not settings.accepts_stored_mail
     if section is Section.seal:

@@ -81,11 +81,11 @@ def make_full_check_handler(installation: Installation) -> tasks.TaskHandler:
 
     def run(act: Actor, _payload: Mapping[str, Any], progress: tasks.TaskProgress) -> tasks.TaskResult:
         require_permission(act, Permission.association_edit)
-        found = []
+        all_findings = []
         for finding in checks.run_full_checks(installation, system_actor(progress.now())):
-            found.append(finding)
-            progress(len(found), None)
-        findings = _sort(found)[:MAX_STORED_FINDINGS]
+            all_findings.append(finding)
+            progress(len(all_findings), None)
+        findings = _sort(all_findings)[:MAX_STORED_FINDINGS]
         has_errors = findings[0].level is Level.error
 
         def save(session: Session, act: Actor) -> LazyMessage:
