@@ -53,12 +53,13 @@ def detect_addressee(imported: ImportedLetter, given: Mapping[str, Any] | None =
             return build_addressee(line, lines[:number], lines[number + 1 :], imported.copies)
     # Several blocks of several lines are several addresses. Otherwise each line may be a paragraph.
     blocks = [block.text.split("\n") for block in imported.assignments if block.part is Part.recipient]
-    others = blocks[1:] if all(len(block) > 1 for block in blocks) else []
-    # Pages and emails show only the name, so it should be the organization's. Several people stay equals.
-    start = 0 if others else _find_organization(lines)
-    name, *address = lines[start : len(lines) - sum(map(len, others))] or [""]
+    other_blocks = blocks[1:] if all(len(block) > 1 for block in blocks) else []
+    # Pages and emails show only the name, so it should be the organization's. With several recipients,
+    # the first line is the name, so that they are all printed alike.
+    start = 0 if other_blocks else _find_organization(lines)
+    name, *address = lines[start : len(lines) - sum(map(len, other_blocks))] or [""]
     return build_addressee(
-        name, address, [", ".join(block) for block in others], imported.copies, *lines[:start]
+        name, address, [", ".join(block) for block in other_blocks], imported.copies, *lines[:start]
     )
 
 

@@ -65,8 +65,8 @@ def build_default_title(addressee: Mapping[str, Any]) -> dict[str, str]:
 def to_campaign_title(subject: Mapping[str, str]) -> dict[str, str]:
     """Return a letter's subject as a campaign's title, which exists only in the portal's languages."""
     texts = {code: text[:200] for code, text in subject.items() if text}
-    known = {code: text for code, text in texts.items() if code in LANGUAGES}
-    return known if known or not texts else {"en": next(iter(texts.values()))}
+    supported = {code: text for code, text in texts.items() if code in LANGUAGES}
+    return supported if supported or not texts else {"en": next(iter(texts.values()))}
 
 
 def create_letter(
@@ -215,9 +215,9 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
 def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> list[Signer]:
     """Return the companies that were typed in an imported letter, apart from the association itself."""
     require_permission(act, Permission.round_open)
-    own = {get_base_key(name) for name in members.get_association(session).names.values()}
-    typed = imports.list_typed_signatories(letter)
-    return [Signer(name, "", "") for name in typed if get_base_key(name) not in own]
+    own_keys = {get_base_key(name) for name in members.get_association(session).names.values()}
+    names = imports.list_typed_signatories(letter)
+    return [Signer(name, "", "") for name in names if get_base_key(name) not in own_keys]
 
 
 def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:

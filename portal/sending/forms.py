@@ -165,7 +165,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     def update_unedited(self, submitted: MultiDict[str, str]) -> MultiDict[str, str]:
         """Return an older page's values, with this form's terms in the fields that its user left alone."""
         updated, saved = MultiDict(submitted), parse_qs(self.encode_terms(), keep_blank_values=True)
-        for name, shown in parse_qs(submitted.get("shown", ""), keep_blank_values=True).items():
-            if name in saved and set(submitted.getlist(name) or [""]) == set(shown):
+        for name, shown_values in parse_qs(submitted.get("shown", ""), keep_blank_values=True).items():
+            if name in saved and set(submitted.getlist(name) or [""]) == set(shown_values):
                 updated.setlist(name, saved[name])
         return updated

@@ -92,20 +92,20 @@ def inspect_signers(
         raise ValidationError([FieldError("", TOO_MANY_SIGNERS)])
     registry = _Registry(members.list_members(session, act, with_left=True))
     candidates = [registry.find(signer) for signer in signers]
-    listed = {found[0].id for found in candidates if len(found) == 1}
-    obstacles = find_roll_obstacles(session, letter, listed)
+    matched_ids = {hits[0].id for hits in candidates if len(hits) == 1}
+    obstacles = find_roll_obstacles(session, letter, matched_ids)
     namesakes = Counter(get_base_key(signer.company) for signer in signers)
     matches = []
-    seen: set[str] = set()
-    for signer, found in zip(signers, candidates, strict=True):
-        member = found[0] if len(found) == 1 else None
+    seen_keys: set[str] = set()
+    for signer, hits in zip(signers, candidates, strict=True):
+        member = hits[0] if len(hits) == 1 else None
         is_undecided = not (member or signer.is_new or signer.member_id)
-        similar = (found or registry.find_similar(signer, listed))[:_MAX_SIMILAR] if is_undecided else ()
+        similar = (hits or registry.find_similar(signer, matched_ids))[:_MAX_SIMILAR] if is_undecided else ()
         match = Match(
             signer, member, tuple(similar), has_namesake=namesakes[get_base_key(signer.company)] > 1
         )
-        is_repeated = _record_company(match, seen)
-        problem = obstacles.get(match.key) or _get_company_error(match, len(found), repeated=is_repeated)
+        is_repeated = _record_company(match, seen_keys)
+        problem = obstacles.get(match.key) or _get_company_error(match, len(hits), repeated=is_repeated)
         matches.append(replace(match, problems=_list_errors(signer, problem)))
     return tuple(matches)
 
@@ -145,21 +145,21 @@ def get_name_keys(name: str) -> tuple[set[str], set[str]]:
     return {full, f"base {base}"}, {full, f"bare {base}"}
 
 
-def _record_company(match: Match, seen: set[str]) -> bool:
-    """Add the company to *seen* and return True if it was there. "Nova" and "Nova Ltd" count as one."""
+def _record_company(match: Match, seen_keys: set[str]) -> bool:
+    """Add the company to *seen_keys* and return True if it was there. "Nova" and "Nova Ltd" count as one."""
     keys, conflicting_keys = ({match.member.id},) * 2 if match.member else get_name_keys(match.signer.company)
-    is_repeated = not seen.isdisjoint(conflicting_keys)
-    seen |= keys
+    is_repeated = not seen_keys.isdisjoint(conflicting_keys)
+    seen_keys |= keys
     return is_repeated
 
 
-def _get_company_error(match: Match, candidates: int, *, repeated: bool) -> LazyMessage | None:
+def _get_company_error(match: Match, match_count: int, *, repeated: bool) -> LazyMessage | None:
     signer = match.signer
     if signer.member_id and match.member is None:
         return msg("Member not found.")
     if match.member is None and not get_exact_key(signer.company):
         return msg("Enter the company’s name.")
-    if candidates > 1:
+    if match_count > 1:
         return msg(
             "More than one member matches “%(name)s”. Select the correct company from the member list.",
             name=signer.company,
@@ -215,10 +215,10 @@ class _Registry:
         key, address = get_exact_key(signer.company), address_key(signer.email)
         if not key:
             return self._by_address.get(address, [])
-        named = self._by_exact_name.get(key) or self._by_legal_name.get(get_legal_key(signer.company), [])
-        if not (named or signer.is_new) and key == get_base_key(signer.company):
-            named = self._by_base_name.get(key, [])
-        return [member for member in named if address_key(member.contact_email) == address] or named
+        by_name = self._by_exact_name.get(key) or self._by_legal_name.get(get_legal_key(signer.company), [])
+        if not (by_name or signer.is_new) and key == get_base_key(signer.company):
+            by_name = self._by_base_name.get(key, [])
+        return [member for member in by_name if address_key(member.contact_email) == address] or by_name
 
     def find_similar(self, signer: Signer, listed: Collection[str]) -> list[members.MemberView]:
         """Return the members with a similar name, and the only one with the signer's address.
@@ -226,8 +226,8 @@ class _Registry:
         One person may sign for several companies, so an address does not suggest a member that is *listed*.
         """
         keys = list_similarity_keys(signer.company)
-        found = [member for key in keys for member in self._by_similarity.get(key, [])[:_MAX_SIMILAR]]
-        addressed = self._by_address.get(address_key(signer.email), [])
-        if len(addressed) == 1 and addressed[0].id not in listed:
-            found.insert(0, addressed[0])
-        return list({member.id: member for member in found}.values())
+        similar = [member for key in keys for member in self._by_similarity.get(key, [])[:_MAX_SIMILAR]]
+        by_address = self._by_address.get(address_key(signer.email), [])
+        if len(by_address) == 1 and by_address[0].id not in listed:
+            similar.insert(0, by_address[0])
+        return list({member.id: member for member in similar}.values())

@@ -90,8 +90,8 @@ class Review:
     @property
     def members_without_signer(self) -> tuple[RollLine, ...]:
         """The members on the roll for which no signer is listed."""
-        listed = {match.key for match in self.matches}
-        return tuple(line for line in self.lines if line.member_id not in listed)
+        signer_keys = {match.key for match in self.matches}
+        return tuple(line for line in self.lines if line.member_id not in signer_keys)
 
     @property
     def issuers(self) -> list[str]:
@@ -132,13 +132,13 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
     letter = drafting.get_letter(session, act, letter_id=letter_id)
     matches = match_signers(session, act, letter, signers, ask=False)
     aliases = {key: match.key for match in matches for key in (match.placeholder, match.full_placeholder)}
-    known = [match.key for match in matches if match.member]
+    member_ids = [match.key for match in matches if match.member]
     country = members.get_default_country(session)
     lines = (
         *(
-            build_roll_lines(session, letter.campaign_id, sorted(known))
+            build_roll_lines(session, letter.campaign_id, sorted(member_ids))
             if letter.supplements and matches
-            else build_roll(session, letter, include_invited=True, also=known)
+            else build_roll(session, letter, include_invited=True, also=member_ids)
         ),
         *(_build_new_line(match, country) for match in matches if match.member is None),
     )
@@ -179,14 +179,14 @@ def check_review(
     seal: readiness.SealFacts | None = None,
     mail: Mailer | None = None,
 ) -> tuple[readiness.CheckResult, ...]:
-    """Return the warnings and obstacles that sending would meet. Raises `ValidationError` for a bad rule."""
+    """Return the warnings and obstacles to sending the letter. Raises `ValidationError` for a bad rule."""
     require_permission(act, Permission.round_open)
     letter, lines = review.letter, review.lines
-    bound = parse_rule_for_roll(rule, lines)
+    parsed = parse_rule_for_roll(rule, lines)
     facts = collect_readiness_facts(
-        session, act, letter, lines, bound, terms.deadline, officers_needed=terms.officers_needed, seal=seal
+        session, act, letter, lines, parsed, terms.deadline, officers_needed=terms.officers_needed, seal=seal
     )
-    listed = {match.key for match in review.matches}
+    signer_keys = {match.key for match in review.matches}
     due = terms.deadline.date()
     facts = replace(
         facts,
@@ -194,16 +194,16 @@ def check_review(
         text=check_letter_readiness(session, act, letter=letter, document=review.document, due=due),
         open_round=review.sent_round is not None,
         roll=tuple(
-            # A signer is asked for the works list when signing, so its absence is no news.
+            # A signer is asked for the works list when signing, so its absence needs no warning.
             replace(member, has_signatory=True, submission="submitted")
-            if line.member_id in listed
+            if line.member_id in signer_keys
             else member
             for line, member in zip(lines, facts.roll, strict=True)
         ),
     )
     results = (
         *readiness.check_round_readiness(facts),
-        *preflight.check_planned_letter(session, act, review.plan(bound)),
+        *preflight.check_planned_letter(session, act, review.plan(parsed)),
         *_check_accounts(session, review),
         *_check_locations(session, review),
         *_check_possible_matches(session, review),
@@ -241,15 +241,15 @@ def _check_email(
 
 def _check_locations(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
     """Warn if the letter would print the default country for companies that are not members yet."""
-    new = sum(match.member is None for match in review.matches)
-    if new and review.frame.get("presentation", {}).get("locations"):
+    new_count = sum(match.member is None for match in review.matches)
+    if new_count and review.frame.get("presentation", {}).get("locations"):
         country = members.get_default_country(session)
         message = msg_plural(
             "%(n)s company is not in the member list yet, so %(country)s will be printed as its "
             "country. If that is wrong, add it under “Members” before you send the letter.",
             "%(n)s companies are not in the member list yet, so %(country)s will be printed as their "
             "country. If that is wrong, add them under “Members” before you send the letter.",
-            new,
+            new_count,
             country=multilingual_message(
                 {code: get_babel_locale(code).territories[country] for code in LANGUAGES}
             ),
@@ -260,8 +260,8 @@ def _check_locations(session: Session, review: Review) -> Iterator[readiness.Che
 def _check_possible_matches(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
     """Warn if the annex would leave out possible matches that nobody has answered yet."""
     cited = review.frame.get("published_list")
-    waiting = count_unanswered(session, cited["check"]) if cited else {}
-    if count := sum(waiting.get(line.member_id, 0) for line in review.lines):
+    unanswered = count_unanswered(session, cited["check"]) if cited else {}
+    if count := sum(unanswered.get(line.member_id, 0) for line in review.lines):
         message = msg_plural(
             "%(n)s possible match has not been confirmed or rejected. If you send the letter for signature "
             "now, the annex will not count it.",
@@ -276,8 +276,8 @@ def render_preview(
     act: Actor, *, letter_id: str, signers: Sequence[Signer], rule: Rule, house: Installation
 ) -> bytes:
     """Render the addressee edition of an unsent letter as a draft PDF, with only its joint issuers."""
-    full = db.read(_build_preview_record, act, letter_id=letter_id, signers=signers, rule=rule, house=house)
-    projection, schedule = editions.project_record(full, records.EditionKind.addressee, [])
+    record = db.read(_build_preview_record, act, letter_id=letter_id, signers=signers, rule=rule, house=house)
+    projection, schedule = editions.project_record(record, records.EditionKind.addressee, [])
     return render_letter_pdf(projection, schedule, images.load_record_images(projection, house.files.get))
 
 

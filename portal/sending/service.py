@@ -113,10 +113,10 @@ def send_for_signature(
         return review.sent_round
     _require_current(review, seen)
     member_ids = _get_or_create_members(session, act, review.matches)
-    if review.letter.supplements and (running := review.open_round):
-        _ask_companies(session, act, running, review.new_signers, member_ids, message=message, about=about)
+    if review.letter.supplements and (open_round := review.open_round):
+        _ask_companies(session, act, open_round, review.new_signers, member_ids, message=message, about=about)
         delete_signers(session, letter_id)
-        return running
+        return open_round
     campaigns.invite_members(
         session, act, campaign_id=review.letter.campaign_id, member_ids=member_ids.values(), notify=False
     )
@@ -344,8 +344,8 @@ def _close_due_rounds(session: Session, act: Actor, letter_id: str, *, notify: b
             signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id, notify=notify)
 
 
-def _require_current(review: Review, seen: str | None) -> None:
-    if seen is not None and seen != review.digest:
+def _require_current(review: Review, shown_digest: str | None) -> None:
+    if shown_digest is not None and shown_digest != review.digest:
         raise StaleDataError(STALE_REVIEW_MESSAGE)
 
 
@@ -378,10 +378,10 @@ def _bind_issuers(
     """Return the member ids of the joint issuers, or None if the campaign's need no change."""
     if keys and review.letter.supplements:
         raise ValidationError([FieldError("issuers", msg("A supplement cannot add joint issuers."))])
-    chosen = set(review.issuers if keys is None else keys)
-    if not chosen <= {line.member_id for line in review.lines}:
+    issuer_keys = set(review.issuers if keys is None else keys)
+    if not issuer_keys <= {line.member_id for line in review.lines}:
         raise ValidationError([FieldError("issuers", msg("A joint issuer must be one of the signers."))])
-    return {member_ids.get(key, key) for key in chosen} if chosen or review.issuers else None
+    return {member_ids.get(key, key) for key in issuer_keys} if issuer_keys or review.issuers else None
 
 
 def _set_options(

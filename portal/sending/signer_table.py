@@ -89,20 +89,20 @@ class SignerTable:
 
     def add(self, signers: Iterable[Signer]) -> None:
         """Append the *signers* that are not in the table yet."""
-        present = set(self.signers)
-        self.rows += [Row(_to_values(signer)) for signer in signers if signer not in present]
+        existing = set(self.signers)
+        self.rows += [Row(_to_values(signer)) for signer in signers if signer not in existing]
 
     def edit(self, form: Mapping[str, str]) -> None:
         """Apply the cells in *form*, and the button ``remove-row`` (an index) or ``match`` (index:member)."""
-        answered, _, member_id = form.get("match", "").partition(":")
+        match_index, _, member_id = form.get("match", "").partition(":")
         for index, row in enumerate(self.rows):
-            before = row.values | row.edits
+            old = row.values | row.edits
             for name in _CELLS:
-                if (value := form.get(f"{name}-{index}", before[name]).strip()) != before[name].strip():
+                if (value := form.get(f"{name}-{index}", old[name]).strip()) != old[name].strip():
                     row.edits[name] = value
-            if row.signer.company != before["company"]:
+            if row.signer.company != old["company"]:
                 row.edits |= _to_answer("")
-            if answered == str(index):  # The answer is about this name, whichever column is read later.
+            if match_index == str(index):  # The answer is about this name, whichever column is read later.
                 row.edits |= _to_answer(member_id) | {"company": row.signer.company}
             if row.signer.language not in {"", *LANGUAGES}:
                 row.edits["language"] = ""
@@ -112,25 +112,25 @@ class SignerTable:
         """Append a new list, or replace the rows of the latest one. Cells that were typed in are retained."""
         if not is_same_list:
             self.rows = [replace(row, origin="") for row in self.rows]
-        earlier = {row.origin: row for row in self.rows if row.origin}
+        old_rows = {row.origin: row for row in self.rows if row.origin}
         errors = {str(problem.where): problem.sentence.render(language) for problem in parsed.problems}
         rows = []
         for signer in parsed.rows:
             origin, error = f"{parsed.report.file.sheet}/{signer.place}", errors.get(str(signer.place), "")
-            row = earlier.pop(origin, None) or Row(origin=origin)
+            row = old_rows.pop(origin, None) or Row(origin=origin)
             rows.append(replace(row, values=_to_values(signer), read_error=error))
         self.rows = [
             *(row for row in self.rows if not row.origin),
-            *(row for row in earlier.values() if row.edits or row.is_removed),
+            *(row for row in old_rows.values() if row.edits or row.is_removed),
             *rows,
         ]
 
     def check(self, matches: Sequence[Match]) -> list[CheckedRow]:
         """Pair the rows with the *matches* of `signers`. Rows beyond the last match are left out."""
-        listed = ((index, row) for index, row in enumerate(self.rows) if not row.is_removed)
+        active_rows = ((index, row) for index, row in enumerate(self.rows) if not row.is_removed)
         return [
             CheckedRow(index, number, replace(row), match)
-            for number, ((index, row), match) in enumerate(zip(listed, matches, strict=False), 1)
+            for number, ((index, row), match) in enumerate(zip(active_rows, matches, strict=False), 1)
         ]
 
     def paginate(self, checked: Sequence[CheckedRow], *, reorder: bool) -> list[list[CheckedRow]]:

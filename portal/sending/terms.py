@@ -1,4 +1,4 @@
-"""Remember a letter's terms, so that Review starts from them when the letter is sent again.
+"""Store a letter's terms, so that Review starts from them when the letter is sent again.
 
 The assurance level, letter options and joint issuers are not here, because the campaign stores them.
 """
@@ -45,7 +45,7 @@ class Terms:
 
 
 def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> signoffs.RoundView:
-    """Call `service.send_for_signature` with *terms* and the other *arguments*, and remember the terms."""
+    """Call `service.send_for_signature` with *terms* and the other *arguments*, and store the terms."""
     if terms.link and not terms.link.is_open:
         # Sending lapses pending requests, and their emails offer the link if it is still open.
         links.close_link(session, act, letter_id=arguments["letter_id"])
@@ -59,7 +59,7 @@ def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments:
 def circulate_on_terms(
     session: Session, act: Actor, /, *, review: Review, terms: Terms, **arguments: Any
 ) -> None:
-    """Call `service.circulate_letter` with *arguments*, and remember *terms* for the vote that follows."""
+    """Call `service.circulate_letter` with *arguments*, and store *terms* for the vote that follows."""
     service.circulate_letter(session, act, message=terms.message, deadline=terms.vote.deadline, **arguments)
     # The rule names new companies by `Match.key`. They have just become members.
     signers = [match.signer for match in review.matches]
@@ -94,12 +94,12 @@ def find_terms(session: Session, act: Actor, *, letter_id: str) -> Terms | None:
         return Terms(row.rule, vote, row.message)
     if not rounds:
         return None
-    last = rounds[0]
-    vote = signoffs.RoundTerms(last.deadline, last.visibility, last.officers_needed)
+    latest = rounds[0]
+    vote = signoffs.RoundTerms(latest.deadline, latest.visibility, latest.officers_needed)
     if row is not None:
-        return Terms(last.chosen_rule, vote, row.message)
+        return Terms(latest.chosen_rule, vote, row.message)
     # The letter was not sent from Review. A message that only some signers received was not meant for all.
     messages = {
-        request.message for request in requests.list_requests(session, act, round_id=last.id).values()
+        request.message for request in requests.list_requests(session, act, round_id=latest.id).values()
     }
-    return Terms(last.chosen_rule, vote, messages.pop() if len(messages) == 1 else "")
+    return Terms(latest.chosen_rule, vote, messages.pop() if len(messages) == 1 else "")

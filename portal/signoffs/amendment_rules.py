@@ -61,9 +61,9 @@ def list_amendments_since(text: str, amendments: Sequence[AmendmentView]) -> tup
 
     If a later amendment restored that text, only the amendments after it are returned.
     """
-    for place in range(len(amendments), 0, -1):
-        if amendments[place - 1].digest == text:
-            return tuple(amendments[place:])
+    for index in range(len(amendments), 0, -1):
+        if amendments[index - 1].digest == text:
+            return tuple(amendments[index:])
     return tuple(amendments)
 
 
@@ -94,7 +94,7 @@ def compute_approval_timeline(
     *acts* holds (time, member id, answer) in any order; the answer is None unless it is an approval.
     """
     latest_answers: dict[str, AnswerTerms | None] = {}
-    counting: set[str] = set()
+    approving: set[str] = set()
     amendment_events = [
         (at, "", None)
         for amendment in amendments
@@ -108,8 +108,8 @@ def compute_approval_timeline(
             latest_answers[member] = answer
         for member_id in [member] if member else latest_answers:
             latest = latest_answers[member_id]
-            counting.discard(member_id)
+            approving.discard(member_id)
             if latest is not None and get_answer_validity(latest, applied, at) is AnswerValidity.counts:
-                counting.add(member_id)
-        points.append((at, len(counting)))
+                approving.add(member_id)
+        points.append((at, len(approving)))
     return tuple(points)

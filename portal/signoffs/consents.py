@@ -65,7 +65,7 @@ def parse_consents(value: Mapping[str, Any], *, with_listing: bool = True) -> Co
     Raises `ValidationError` if a choice is missing or invalid, or ``text`` or ``mandate`` is not given.
     """
     problems: list[FieldError] = []
-    for key, sentence in (
+    for key, message in (
         ("text", msg("To sign, you must approve the text.")),
         (
             "mandate",
@@ -73,7 +73,7 @@ def parse_consents(value: Mapping[str, Any], *, with_listing: bool = True) -> Co
         ),
     ):
         if value.get(key) is not True:
-            problems.append(FieldError(key, sentence))
+            problems.append(FieldError(key, message))
     if value.get("naming") not in set(Naming):
         problems.append(FieldError("naming", msg("Choose how your company may be named.")))
     if with_listing and value.get("listing") not in set(Listing):
@@ -112,11 +112,12 @@ def fit_consents(consents: Mapping[str, Any], addressee: Mapping[str, Any]) -> d
 
     A statement has only a public edition, so a choice that is limited to the recipient means nobody.
     """
-    instead = (
+    substitutes = (
         {"naming": Naming.unnamed.value, "listing": Listing.withheld.value} if is_statement(addressee) else {}
     )
     return {
-        key: instead.get(key, choice) if choice == "addressee" else choice for key, choice in consents.items()
+        key: substitutes.get(key, choice) if choice == "addressee" else choice
+        for key, choice in consents.items()
     }
 
 
@@ -137,13 +138,13 @@ def get_consent_texts(
     if with_issuers:
         added = base["issuers"]["naming"]
         value["naming"] = {
-            language: f"{words}\n{added[language]}" for language, words in value["naming"].items()
+            language: f"{text}\n{added[language]}" for language, text in value["naming"].items()
         }
     parts = (base, for_statement and base["statement"], with_issuers and base["issuers"])
     texts = {
         key: {
-            language: "".join(words.split("\n")) if language == "ja" else " ".join(words.split())
-            for language, words in value[key].items()
+            language: "".join(text.split("\n")) if language == "ja" else " ".join(text.split())
+            for language, text in value[key].items()
         }
         for key in CONSENT_KEYS
         if with_listing or key != "listing"

@@ -84,6 +84,7 @@ class Queue:
     requests: Sequence[PendingRequest]
     supporters: Sequence[Supporter]
     listed: _NameIndex
+    """The names of the organisations that are printed on the letter, or still may be."""
 
     @property
     def unflagged(self) -> list[PendingRequest]:
@@ -97,12 +98,12 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
     does not depend on the number of requests or supporters.
     """
     require_permission(act, Permission.board_read)
-    if first := drafting.load_letter(session, letter_id).supplements:
-        letter_id = get_round_row(session, first.round_id).letter_id
+    if supplemented := drafting.load_letter(session, letter_id).supplements:
+        letter_id = get_round_row(session, supplemented.round_id).letter_id
     link = get_link(session, act, letter_id=letter_id)
-    if link is None or not (sent := list_letter_rounds(session, letter_id)):
+    if link is None or not (sent_rounds := list_letter_rounds(session, letter_id)):
         return None
-    original, issue = sent[0], find_live_issue(session, letter_id)
+    original, issue = sent_rounds[0], find_live_issue(session, letter_id)
     rounds = [original, *_list_supplement_rounds(session, original, issue.reference)] if issue else [original]
     gathering = next((view for view in rounds if not _is_sealed(session, view)), None)
     is_issued = gathering is not original
@@ -245,12 +246,12 @@ def _match_members(session: Session, act: Actor, answers: Sequence[SignOnAnswer]
         for member in registry
         if member.contact_email and not is_free_mail(member.contact_email)
     }
-    named = list_possible_members(
+    by_name = list_possible_members(
         registry, (Signer(answer.organisation, answer.name, answer.email) for answer in answers)
     )
     return [
         similar or by_domain.get(_get_domain(answer.email), [])
-        for answer, similar in zip(answers, named, strict=True)
+        for answer, similar in zip(answers, by_name, strict=True)
     ]
 
 
@@ -258,11 +259,11 @@ def _list_unanswered_ids(session: Session, act: Actor, view: RoundView | None) -
     """Return the members whose answer a request can become."""
     if view is None or not view.accepts_answers(act.at) or has_two_person_rule(session):
         return set()
-    answered = {
+    answered_ids = {
         *tally.get_latest_answers(session, view.id),
         *tally.list_members_with_withdrawals(session, view.id),
     }
-    return {line.member_id for line in get_roll(session, view.id)} - answered
+    return {line.member_id for line in get_roll(session, view.id)} - answered_ids
 
 
 def _get_domain(email: str) -> str:
@@ -295,11 +296,11 @@ def _find_lookalikes(entries: Sequence[tuple[str, str]], others: Iterable[tuple[
     """Return, for each (name, email), the name of another with a similar name or the same address, or ""."""
     everyone = [*entries, *others]
     keys = [[*list_similarity_keys(name), address_key(email) or name] for name, email in everyone]
-    holders = defaultdict(list)
-    for position, own in enumerate(keys):
-        for key in set(own):
-            holders[key].append(position)
+    by_key = defaultdict(list)
+    for position, row_keys in enumerate(keys):
+        for key in set(row_keys):
+            by_key[key].append(position)
     return [
-        next((everyone[other][0] for key in own for other in holders[key][:2] if other != position), "")
-        for position, own in enumerate(keys[: len(entries)])
+        next((everyone[other][0] for key in row_keys for other in by_key[key][:2] if other != position), "")
+        for position, row_keys in enumerate(keys[: len(entries)])
     ]

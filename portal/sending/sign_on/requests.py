@@ -1,6 +1,6 @@
-"""Take a visitor's request through a sign-on link, and confirm its address with an emailed code.
+"""Take a visitor's request through a sign-on link, and confirm its email address with an emailed code.
 
-Nothing here looks at the members or at other requests' content, so no response reveals who is known.
+Nothing here reads the members or other requests' content, so no response reveals who is known.
 """
 
 from __future__ import annotations
@@ -158,9 +158,9 @@ def _require_acceptable(session: Session, view: RoundView, shown: DisplayedDiges
 
 
 def _store(
-    session: Session, act: Actor, view: RoundView, application: Application, png: bytes | None, earlier: str
+    session: Session, act: Actor, view: RoundView, application: Application, png: bytes | None, old_token: str
 ) -> str:
-    row, token = _find_request(session, earlier, lock=True), earlier
+    row, token = _find_request(session, old_token, lock=True), old_token
     if row is None or not _awaits_code(row, view):
         token = secrets.token_urlsafe(32)
         row = SignOnRequest(id=new_id(), letter_id=view.letter_id, token_hash=_hash(token), created_at=act.at)

@@ -47,8 +47,8 @@ def accept_requests(session: Session, act: Actor, *, letter_id: str, request_ids
 def accept_unflagged(session: Session, act: Actor, *, letter_id: str, until: datetime) -> Outcome:
     """Like `accept_requests`, for those without a flag. Staff have not seen any confirmed after *until*."""
     queue = _lock_queue(session, act, letter_id)
-    seen = [request for request in queue.unflagged if request.answer.confirmed_at <= until]
-    return _accept(session, act, queue, seen)
+    reviewed = [request for request in queue.unflagged if request.answer.confirmed_at <= until]
+    return _accept(session, act, queue, reviewed)
 
 
 def accept_for_member(
@@ -56,31 +56,31 @@ def accept_for_member(
 ) -> Outcome:
     """Accept a request as a member's answer. Raises `Conflict` unless `PendingRequest.can_answer_for` it."""
     queue = _lock_queue(session, act, letter_id)
-    if not (chosen := _select(queue, [request_id])):
+    if not (selected := _select(queue, [request_id])):
         return Outcome()
-    if queue.gathering is None or all(member.id != member_id for member in chosen[0].can_answer_for):
+    if queue.gathering is None or all(member.id != member_id for member in selected[0].can_answer_for):
         raise Conflict(
             msg("A request can stand only for a matching member that is asked to sign and has not answered.")
         )
     accepted = supporters.accept_as_member(
-        session, act, round_id=queue.gathering.id, member_id=member_id, answer=chosen[0].answer
+        session, act, round_id=queue.gathering.id, member_id=member_id, answer=selected[0].answer
     )
-    _record_acceptance(session, act, queue, [(chosen[0], accepted)], as_member=True)
+    _record_acceptance(session, act, queue, [(selected[0], accepted)], as_member=True)
     return Outcome([request_id])
 
 
 def reject_requests(session: Session, act: Actor, *, letter_id: str, request_ids: Collection[str]) -> Outcome:
     """Reject requests. Neither the emails nor the log contain anything that the visitors typed."""
     queue = _lock_queue(session, act, letter_id)
-    chosen = _select(queue, request_ids)
+    selected = _select(queue, request_ids)
     _record_decision(
-        session, act, queue, RequestState.rejected, dict.fromkeys(request.id for request in chosen)
+        session, act, queue, RequestState.rejected, dict.fromkeys(request.id for request in selected)
     )
     context = {"subject": dict(queue.original.subject)}
     outbox.enqueue_messages(
-        session, [_build_email(act, request, "signoffs/sign_on_rejected", context) for request in chosen]
+        session, [_build_email(act, request, "signoffs/sign_on_rejected", context) for request in selected]
     )
-    return Outcome([request.id for request in chosen])
+    return Outcome([request.id for request in selected])
 
 
 def _lock_queue(session: Session, act: Actor, letter_id: str) -> Queue:
@@ -92,27 +92,29 @@ def _lock_queue(session: Session, act: Actor, letter_id: str) -> Queue:
 
 
 def _select(queue: Queue, request_ids: Collection[str]) -> list[PendingRequest]:
-    wanted = set(request_ids)
-    return [request for request in queue.requests if request.id in wanted]
+    ids = set(request_ids)
+    return [request for request in queue.requests if request.id in ids]
 
 
 def _accept(session: Session, act: Actor, queue: Queue, requests: Sequence[PendingRequest]) -> Outcome:
     if requests and queue.obstacle:
         raise Conflict(queue.obstacle)
-    chosen, skipped = [], []
+    eligible, skipped = [], []
     for request in requests:
         if request.is_outdated or queue.listed.find(request.answer.organisation):
             skipped.append(request.id)
         else:
             queue.listed.add({request.answer.language: request.answer.organisation})
-            chosen.append(request)
-    if chosen:
-        first = queue.original
-        round_id = get_or_open_round(session, act, letter_id=first.letter_id) if queue.is_issued else first.id
-        answers = [request.answer for request in chosen]
+            eligible.append(request)
+    if eligible:
+        original = queue.original
+        round_id = (
+            get_or_open_round(session, act, letter_id=original.letter_id) if queue.is_issued else original.id
+        )
+        answers = [request.answer for request in eligible]
         accepted = supporters.accept_answers(session, act, round_id=round_id, answers=answers)
-        _record_acceptance(session, act, queue, list(zip(chosen, accepted, strict=True)), as_member=False)
-    return Outcome([request.id for request in chosen], skipped)
+        _record_acceptance(session, act, queue, list(zip(eligible, accepted, strict=True)), as_member=False)
+    return Outcome([request.id for request in eligible], skipped)
 
 
 def _record_acceptance(
@@ -127,12 +129,16 @@ def _record_acceptance(
     _record_decision(session, act, queue, RequestState.accepted, member_ids)
     signer_ids = [accepted.request_id for _, accepted in pairs if accepted.request_id]
     links = dict(zip(signer_ids, tokens.create_links(session, act, signer_ids), strict=True))
-    shared = {**build_round_context(queue.original), "is_issued": queue.is_issued, "as_member": as_member}
+    base_context = {
+        **build_round_context(queue.original),
+        "is_issued": queue.is_issued,
+        "as_member": as_member,
+    }
     messages = []
     for request, accepted in pairs:
         answer, link = request.answer, links.get(accepted.request_id or "")
         context = {
-            **shared,
+            **base_context,
             "reader": answer.name,
             "member": {answer.language: answer.organisation},
             "has_link": link is not None,

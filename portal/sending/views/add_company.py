@@ -78,8 +78,8 @@ def add_signer(round_id: str) -> ResponseReturnValue:
             status, question = 200, match
         else:
             try:
-                proven = form.verify_step_up() if needs_step_up else act
-                db.run(service.add_signer, proven, round_id=round_id, signer=match.signer, about=form.about)
+                actor = form.verify_step_up() if needs_step_up else act
+                db.run(service.add_signer, actor, round_id=round_id, signer=match.signer, about=form.about)
             except StepUpRequiredError as error:
                 status = error.status
             except PortalError as error:

@@ -56,10 +56,10 @@ def review(letter_id: str) -> ResponseReturnValue:
         current = db.read(service.build_review, act, letter_id=letter_id, signers=signers)
     except ValidationError:
         return _redirect_to_errors(act, letter_id)
-    if (sent := current.sent_round or db.fetch(signoffs.find_carried_round, letter_id)) is not None:
+    if (sent_round := current.sent_round or db.fetch(signoffs.find_carried_round, letter_id)) is not None:
         is_held_up = current.letter.supplements and signers and not current.sent_round
         return _explain_already_sent(
-            sent, AWAITING_ADDITION_MESSAGE if is_held_up else service.ALREADY_SENT_MESSAGE
+            sent_round, AWAITING_ADDITION_MESSAGE if is_held_up else service.ALREADY_SENT_MESSAGE
         )
     form = saved = _build_form(act, current, None)
     if not (current.lines or saved.sign_on.data):
@@ -95,10 +95,10 @@ def review(letter_id: str) -> ResponseReturnValue:
 def _build_form(act: Actor, current: service.Review, submitted: MultiDict[str, str] | None) -> ReviewForm:
     """Return the form with the *submitted* values, and otherwise the letter's saved terms and options."""
     form = ReviewForm(formdata=submitted, deadline=get_default_deadline())
-    if earlier := db.read(find_terms, act, letter_id=current.letter.id):
-        form.carry_terms(earlier, act.at)
-    elif submitted is None and (first := current.letter.supplements):
-        original = db.read(signoffs.get_round, act, round_id=first.round_id)
+    if terms := db.read(find_terms, act, letter_id=current.letter.id):
+        form.carry_terms(terms, act.at)
+    elif submitted is None and (supplemented := current.letter.supplements):
+        original = db.read(signoffs.get_round, act, round_id=supplemented.round_id)
         form.visibility.data, form.officers_needed.data = original.visibility.value, original.officers_needed
     campaign = db.read(campaigns.get_campaign, act, current.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
@@ -119,12 +119,12 @@ def _build_form(act: Actor, current: service.Review, submitted: MultiDict[str, s
     return form
 
 
-def _explain_already_sent(sent: signoffs.RoundView, message: LazyMessage) -> ResponseReturnValue:
-    """Lead to the vote, but first show any text that was typed and would otherwise be lost."""
+def _explain_already_sent(view: signoffs.RoundView, message: LazyMessage) -> ResponseReturnValue:
+    """Redirect to the vote, but first show any text that was typed and would otherwise be lost."""
     texts = (field for field in ReviewForm() if field.type in {"StringField", "TextAreaField"})
-    if typed := [field for field in texts if field.data]:
-        return render_template("sending/already_sent.html", round=sent, typed=typed), Conflict.status
-    return flash_and_redirect(message, "signoffs.show", round_id=sent.id)
+    if filled := [field for field in texts if field.data]:
+        return render_template("sending/already_sent.html", round=view, typed=filled), Conflict.status
+    return flash_and_redirect(message, "signoffs.show", round_id=view.id)
 
 
 def _save_options(act: Actor, form: ReviewForm, current: service.Review) -> service.Review:
@@ -186,15 +186,15 @@ def _needs_step_up(act: Actor, form: ReviewForm, current: service.Review) -> boo
 def _submit(
     act: Actor, form: ReviewForm, current: service.Review, rule: dict[str, Any]
 ) -> ResponseReturnValue:
-    seen = form.seen.data or ""
-    form.bind_to("send letter", seen)
+    shown_digest = form.seen.data or ""
+    form.bind_to("send letter", shown_digest)
     arguments: dict[str, Any] = {
         "terms": Terms(rule, form.entered_terms, (form.message.data or "").strip(), form.get_link_choice()),
         "letter_id": current.letter.id,
         "signers": [match.signer for match in current.matches],
         "note": form.note.data or "",
         "strict": bool(form.strict.data),
-        "seen": seen,
+        "seen": shown_digest,
         "about": form.about,
         "letter_options": form.get_letter_options(),
         "order_rule": form.order_rule.data,

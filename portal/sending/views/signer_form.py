@@ -98,31 +98,31 @@ class SignersForm(Form):
         Text is taken out of the text field once the table has its rows. It waits there if the same request
         changes the settings of the latest list.
         """
-        typed = self.lines.data or ""
+        text = self.lines.data or ""
         source = "" if self.file.data or "remove-file" in request.form else request.form.get("source", "")
         is_adjusting = has_changed_settings(request.form, SIGNERS_SCHEMA) or any(
             name.startswith("answer-") for name in request.form
         )
-        is_carried = bool(source) and (is_adjusting or not typed.strip())
+        is_carried = bool(source) and (is_adjusting or not text.strip())
         try:
             submitted = read_submitted_list(
-                source if is_carried else typed, SIGNERS_SCHEMA, read_signer_table, keep_text=True
+                source if is_carried else text, SIGNERS_SCHEMA, read_signer_table, keep_text=True
             )
         except ReadError as error:
-            unread = (FieldError("file" if self.file.data else "lines", error.sentence),)
-            return SignerEntries((), unread, list_problems=unread)
+            read_errors = (FieldError("file" if self.file.data else "lines", error.sentence),)
+            return SignerEntries((), read_errors, list_problems=read_errors)
         parsed = submitted.parsed
-        pasted, errors, notices = _read_beside_file(typed) if submitted.is_separate else ((), (), ())
+        pasted, errors, notices = _read_beside_file(text) if submitted.is_separate else ((), (), ())
         if self.is_legacy:
             self.lines.data = submitted.text
         elif submitted.is_separate:
-            self.lines.data = typed if errors else ""
+            self.lines.data = text if errors else ""
             submitted = replace(submitted, text=parsed.text, is_separate=False)
         elif not is_carried:
-            self.lines.data = typed if parsed.needs_preview and not parsed.rows else ""
+            self.lines.data = text if parsed.needs_preview and not parsed.rows else ""
         # A missing column is reported once if there are rows, because its cells can be typed in.
         is_reported = parsed.rows and submitted.was_previewed
-        general = [error for error in parsed.problems if isinstance(error.where, str) and not is_reported]
+        list_errors = [error for error in parsed.problems if isinstance(error.where, str) and not is_reported]
         is_confirmed = submitted.was_previewed and "checked" in request.form
         entries = SignerEntries(
             (*pasted, *parsed.signers),
@@ -132,7 +132,7 @@ class SignersForm(Form):
             or (not is_confirmed and (parsed.needs_preview or submitted.was_previewed)),
             notices,
             () if errors else pasted,
-            (*submitted.problems, *errors, *general),
+            (*submitted.problems, *errors, *list_errors),
         )
         if notices and not (is_confirmed and request.form["checked"] == entries.confirmation_value):
             return replace(entries, needs_preview=True)

@@ -38,9 +38,9 @@ def signers(letter_id: str) -> ResponseReturnValue:
     """Paste, upload or pick the people who will be asked to sign, and correct them in a table."""
     act = current_actor()
     letter = db.read(supplements.preview_supplement, act, letter_id=letter_id)
-    signed = set(letter.supplements.signed if letter.supplements else ())
+    signed_ids = set(letter.supplements.signed if letter.supplements else ())
     suggestions = [
-        signer for signer in db.read(service.suggest_signers, act) if signer.member_id not in signed
+        signer for signer in db.read(service.suggest_signers, act) if signer.member_id not in signed_ids
     ]
     form = SignersForm()
     table, entries = form.load_table(), SignerEntries()
@@ -68,7 +68,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
             )
     pages = table.paginate(rows, reorder=not form.is_row_action)
     shown_page = request.form.get("shown-page", 1, type=int) if form.is_row_action else 1
-    listed = {row.result for row in rows}
+    listed_ids = {row.result for row in rows}
     page = render_template(
         "sending/signers.html",
         letter=letter,
@@ -81,7 +81,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         page=max(1, min(request.form.get("show-page", shown_page, type=int), len(pages))),
         hidden_fields=form.get_hidden_fields(table, entries),
         preview=_build_preview(entries),
-        suggestions=[signer for signer in suggestions if signer.member_id not in listed],
+        suggestions=[signer for signer in suggestions if signer.member_id not in listed_ids],
         offers_link=not letter.supplements and not db.fetch(find_obstacle, letter_id),
         all_editable=len(suggestions) <= MAX_EDITABLE_MEMBERS,
     )
@@ -100,9 +100,12 @@ def _update_table(
     if "remove-file" in request.form:
         table.read(ParsedSigners(), act.language, is_same_list=True)
     entries = form.read_entries() if form.validate() else SignerEntries()
-    listed = {row.shown for row in table.rows if not row.is_removed}
+    listed_ids = {row.shown for row in table.rows if not row.is_removed}
     table.add(
-        (*entries.pasted, *read_picked(signer for signer in suggestions if signer.member_id not in listed))
+        (
+            *entries.pasted,
+            *read_picked(signer for signer in suggestions if signer.member_id not in listed_ids),
+        )
     )
     submitted = entries.submitted
     is_same_list = submitted is not None and submitted.was_previewed

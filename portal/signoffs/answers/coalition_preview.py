@@ -39,19 +39,19 @@ def preview_coalition_paragraph(
         return {}
     reader = None if act.is_staff else act.member_id
     lines, signoffs = _load_visible_answers(session, view, reader, act.at)
-    approving = {signoff.member_id: signoff for signoff in tally.filter_approvals(view.rule, signoffs)}
-    total: int | None = len(approving)
+    approvals = {signoff.member_id: signoff for signoff in tally.filter_approvals(view.rule, signoffs)}
+    total: int | None = len(approvals)
     if reader is not None:
         total = None
         if view.visibility is not Visibility.nothing:
-            total = tally.get_tally(session, view.id, act.at).approved + (reader not in approving)
+            total = tally.get_tally(session, view.id, act.at).approved + (reader not in approvals)
         if view.visibility is not Visibility.names:
             config = {**config, "categories": False}
-    named = [line for member, line in lines.items() if _may_be_named(approving.get(member), member, reader)]
+    named = [line for member, line in lines.items() if _may_be_named(approvals.get(member), member, reader)]
     works = [
         CoalitionWork((flagship["member"],), work["title"], work["titles"])
         for flagship in config["flagships"]
-        if _may_be_listed(approving.get(flagship["member"]), flagship["member"], reader)
+        if _may_be_listed(approvals.get(flagship["member"]), flagship["member"], reader)
         for work in flagship["works"]
     ]
     labels = get_industry_labels((line.category for line in named), languages)

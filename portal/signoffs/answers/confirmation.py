@@ -1,6 +1,6 @@
 """Record an answer from the signing page, unless the signer must first see what that page could not show.
 
-A form says in ``earlier`` which of the company's earlier consents its page took into account: their digest,
+A form's ``earlier`` field names the company's earlier consents that its page took into account: their digest,
 or `UNSEEN` for a link without a code, which shows neither those nor the works list nor the job title.
 """
 
@@ -33,7 +33,7 @@ UNSEEN: Final = "unseen"
 
 
 class ConfirmationRequiredError(Conflict):
-    """An approval was not recorded, because the signer has not seen something that bears on it."""
+    """An approval was not recorded, because the signer has not seen something that affects it."""
 
     def __init__(self) -> None:
         super().__init__(msg("Check your answer, then send it again."))

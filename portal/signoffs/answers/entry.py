@@ -71,8 +71,8 @@ def _prints_signer(frame: Mapping[str, Any], member_id: str) -> bool:
 def _if_printable(text: str) -> str:
     """Return *text* on one line, or "" if the fonts lack a character, which would block the whole letter."""
     text = " ".join(text.split())
-    is_refused = any(find_unprintable_char(text, style) for style in ("serif", "serif-bold", "sans"))
-    return "" if is_refused else text
+    is_unprintable = any(find_unprintable_char(text, style) for style in ("serif", "serif-bold", "sans"))
+    return "" if is_unprintable else text
 
 
 def get_printed_signer(frame: Mapping[str, Any], member_id: str, signer: str) -> str:

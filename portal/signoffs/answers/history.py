@@ -43,10 +43,10 @@ def find_last_approved_revision(
         if round_number is None or row.round_number < round_number
     ]
     voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
-    signed = next((row for row in rows if row.decision in APPROVALS and row.id not in voided), None)
-    if signed is None:
+    approval = next((row for row in rows if row.decision in APPROVALS and row.id not in voided), None)
+    if approval is None:
         return None
-    return get_revision_by_digest(session, letter_id, signed.act["shown"]["revision"]).id
+    return get_revision_by_digest(session, letter_id, approval.act["shown"]["revision"]).id
 
 
 def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mapping[str, Any] | None:

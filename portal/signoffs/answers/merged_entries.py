@@ -21,8 +21,8 @@ from portal.signoffs.preconditions import lock_roll_entry
 
 def iter_own_entries(session: Session, act: Actor, round_id: str) -> Iterator[RollEntry]:
     """Yield the actor's roll entry, if any, then those of merged entries. These are queried on demand."""
-    if (own := db.get_row(session, RollEntry, round_id, act.member_id or "")) is not None:
-        yield own
+    if (own_entry := db.get_row(session, RollEntry, round_id, act.member_id or "")) is not None:
+        yield own_entry
     for member_id in members.list_represented_ids(session, act)[1:]:
         if (merged := db.get_row(session, RollEntry, round_id, member_id)) is not None:
             yield merged
@@ -36,10 +36,10 @@ def is_on_roll(session: Session, act: Actor, round_id: str) -> bool:
 def lock_own_entries(session: Session, act: Actor, row: Round) -> list[RollEntry]:
     """Lock and return the actor's roll entries, its own first. Raises like `lock_roll_entry` without one."""
     ids = [entry.member_id for entry in iter_own_entries(session, act, row.id)]
-    merged = [member_id for member_id in ids if member_id != act.member_id]
-    own = [] if merged and merged == ids else [lock_roll_entry(session, act, row)]
-    locked = (db.lock_row_readonly(session, RollEntry, row.id, member_id) for member_id in merged)
-    return own + [entry for entry in locked if entry is not None]
+    merged_ids = [member_id for member_id in ids if member_id != act.member_id]
+    own_entries = [] if merged_ids and merged_ids == ids else [lock_roll_entry(session, act, row)]
+    locked = (db.lock_row_readonly(session, RollEntry, row.id, member_id) for member_id in merged_ids)
+    return own_entries + [entry for entry in locked if entry is not None]
 
 
 def choose_ballot_entry(
@@ -56,16 +56,16 @@ def choose_ballot_entry(
     others = [] if view.accepts_answers(act.at) else list(entries)
     if not others:
         return first, ()
-    *rest, (chosen, _) = sorted(
+    *other_pairs, (best_entry, _) = sorted(
         (
             (entry, tally.list_signoff_history(session, view.id, entry.member_id))
             for entry in (*others, first)
         ),
         key=lambda pair: _rank(pair[1]),
     )
-    return chosen, tuple(signoff for _, history in rest for signoff in history)
+    return best_entry, tuple(signoff for _, history in other_pairs for signoff in history)
 
 
 def _rank(history: tuple[SignoffView, ...]) -> tuple[bool, ...]:
-    """Rank an approval above one withdrawn from the letter, that above other answers, and silence last."""
+    """Rank an approval above one withdrawn from the letter, that above other answers, and no answer last."""
     return (history[-1].approves, history[-1].is_after_numbering) if history else ()

@@ -60,7 +60,10 @@ class PreparedAnswerView:
 def serialize_answer(
     decision: Decision, given: Consents | None, reason: str, objection: Mapping[str, str] | None
 ) -> dict[str, Any]:
-    """Return an answer's content as normalized JSON, so that answers can be compared."""
+    """Return an answer's content as normalized JSON, so that answers can be compared.
+
+    *given* holds the consents, and *objection* the reservation.
+    """
     return {
         "decision": decision.value,
         "consents": None if given is None else given.as_json(),
@@ -96,7 +99,7 @@ def prepare_answer(
     parsed_consents, objection = validate_answer_content(
         session, view, decision, consents, reason, reservation, member_id=line.member_id
     )
-    new = PreparedAnswer(
+    prepared = PreparedAnswer(
         id=new_id(),
         round_id=round_id,
         member_id=line.member_id,
@@ -105,13 +108,13 @@ def prepare_answer(
         shown=shown.as_json(),
         at=act.at,
     )
-    session.add(new)
+    session.add(prepared)
     session.flush()
-    log.append(session, act, "signoffs:answer:prepared", new.id, {"round": round_id})
+    log.append(session, act, "signoffs:answer:prepared", prepared.id, {"round": round_id})
     recipients = list_round_recipients(session, round_id, [line.member_id], Role.signatory)
     signatories = recipients.get(line.member_id, ())
-    emails.notify_answer_prepared(session, act, round_=view, prepared_id=new.id, seats=signatories)
-    return _to_prepared_view(session, new)
+    emails.notify_answer_prepared(session, act, round_=view, prepared_id=prepared.id, seats=signatories)
+    return _to_prepared_view(session, prepared)
 
 
 def get_latest_prepared_answer(session: Session, round_id: str, member_id: str) -> PreparedAnswerView | None:
@@ -157,15 +160,17 @@ def check_two_person_rule(
     does not apply. If it applies, raises `Conflict` unless someone else prepared the same answer for the same
     digests.
     """
-    last = get_latest_prepared_answer(session, round_id, member_id)
-    fits = last is not None and last.matches_digests(shown) and dict(last.content) == dict(says)
-    is_own = last is not None and is_same_person(act, last.person_id, last.person_name)
-    if last is not None and fits and not is_own:
-        person = {"id": last.person_id, "name": last.person_name}
-        return {"id": last.id, "person": person, "at": format_evidence_time(last.at)}
+    prepared = get_latest_prepared_answer(session, round_id, member_id)
+    matches = (
+        prepared is not None and prepared.matches_digests(shown) and dict(prepared.content) == dict(says)
+    )
+    is_own = prepared is not None and is_same_person(act, prepared.person_id, prepared.person_name)
+    if prepared is not None and matches and not is_own:
+        person = {"id": prepared.person_id, "name": prepared.person_name}
+        return {"id": prepared.id, "person": person, "at": format_evidence_time(prepared.at)}
     if Role.system in act.roles or not requires_two_people(session, act):
         return None
-    if last is None or not last.matches_digests(shown):
+    if prepared is None or not prepared.matches_digests(shown):
         raise Conflict(
             msg(
                 "A colleague must prepare an answer for the current version of the letter before you can "
@@ -179,6 +184,6 @@ def check_two_person_rule(
     raise Conflict(
         msg(
             "Sign the answer prepared by %(name)s without changing it, or ask a colleague to revise it.",
-            name=last.person_name,
+            name=prepared.person_name,
         )
     )

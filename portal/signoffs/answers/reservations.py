@@ -71,10 +71,10 @@ def lift_reservation(
     changed since, `Conflict` if the reservation is no longer current, and `NotFound` if *round_id* is given
     and the reservation belongs to another round.
     """
-    about = step_up_binding(reservation_id, shown)
-    require_permission(act, Permission.reservation_lift, about=about)
+    binding = step_up_binding(reservation_id, shown)
+    require_permission(act, Permission.reservation_lift, about=binding)
     reservation, signoff = _lock_reservation(session, reservation_id, round_id)
-    require_permission(act, Permission.reservation_lift, member_id=signoff.member_id, about=about)
+    require_permission(act, Permission.reservation_lift, member_id=signoff.member_id, about=binding)
     require_live_seat(session, act, Permission.reservation_lift)
     _require_unsettled(session, act, signoff.round_id)
     current = tally.get_latest_answers_for(session, signoff.round_id, [signoff.member_id]).get(
@@ -82,12 +82,12 @@ def lift_reservation(
     )
     if current is None or current.id != signoff.id:
         raise Conflict(msg("This reservation has been superseded by your company’s later answer."))
-    lifted = transition(
+    new_state = transition(
         RESERVATION_TRANSITIONS, reservation.state, ReservationState.lifted, msg("The reservation")
     )
     if shown != tally.to_reservation_view(reservation).digest:
         raise StaleDataError(RESERVATION_CHANGED_MESSAGE)
-    reservation.state = lifted
+    reservation.state = new_state
     reservation.lifted_at, reservation.lifted_by = act.at, act.person_id
     session.flush()
     log.append(session, act, "signoffs:reservation:lifted", reservation.id, {"round": signoff.round_id})

@@ -106,17 +106,17 @@ def submit_signoff(
     or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
     `ValidationError` if the answer is incomplete.
     """
-    about = receipt_document.build_signoff_binding(round_id, shown)
-    require_permission(act, Permission.signoff_place, member_id=act.member_id, about=about)
+    binding = receipt_document.build_signoff_binding(round_id, shown)
+    require_permission(act, Permission.signoff_place, member_id=act.member_id, about=binding)
     # Take a shared lock: members can sign concurrently, while a tally waits for all of them.
     row = db.lock_row_shared(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
     decision = parse_decision(decision)
-    repeated = find_receipt_by_key(session, line, key)
-    if repeated is not None:
+    receipt = find_receipt_by_key(session, line, key)
+    if receipt is not None:
         fitted = fit_consents(consents or {}, row.frame["addressee"])
-        _require_same_answer(repeated.signoff, decision, fitted, reason, reservation)
-        return repeated
+        _require_same_answer(receipt.signoff, decision, fitted, reason, reservation)
+        return receipt
     authority = require_live_seat(session, act, Permission.signoff_place, binding=decision in APPROVALS)
     view = build_round_view(session, row)
     view = restrict_to_supporter(view) if line.kind == SUPPORTER_KIND else view
@@ -207,13 +207,13 @@ def withdraw_signoff(
     `StaleDataError` if the effect has changed since, and `Conflict` if there is nothing to withdraw. An
     abstention or a decline is final once the round is carried: withdrawing it would change the count.
     """
-    about = step_up_binding(round_id) if shown is None else step_up_binding(round_id, shown)
-    require_permission(act, Permission.signoff_withdraw, member_id=act.member_id, about=about)
+    binding = step_up_binding(round_id) if shown is None else step_up_binding(round_id, shown)
+    require_permission(act, Permission.signoff_withdraw, member_id=act.member_id, about=binding)
     row = db.lock_row(session, Round, round_id)
     lines = merged_entries.lock_own_entries(session, act, row)
-    repeated = next(filter(None, (find_receipt_by_key(session, line, key) for line in lines)), None)
-    if repeated is not None:
-        return repeated
+    existing = next(filter(None, (find_receipt_by_key(session, line, key) for line in lines)), None)
+    if existing is not None:
+        return existing
     authority = require_live_seat(session, act, Permission.signoff_withdraw)
     validate_reason(reason, required=False)
     close_if_past_deadline(session, act, row)
@@ -232,13 +232,13 @@ def withdraw_signoff(
         answered = _select_signed(session, act, row, answered)
     elif view.state is RoundState.carried and view.leads_to_letter:
         answered = _select_approvals(answered)
-    new, *_ = [
+    receipt, *_ = [
         _insert_withdrawal(session, act, view, line, current, key=key, reason=reason, authority=authority)
         for line, current in answered
     ]
     if row.frozen_at is None:
         return_if_quorum_lost(session, act, row)
-    return new
+    return receipt
 
 
 def _select_approvals(answered: list[tuple[RollEntry, SignoffView]]) -> list[tuple[RollEntry, SignoffView]]:
@@ -261,7 +261,7 @@ def _insert_withdrawal(
     authority: Mapping[str, Any] | None,
 ) -> ReceiptView:
     """Withdraw one entry's *current* answer, and notify staff if the letter has its number."""
-    issued = view.frozen_at is not None
+    is_numbered = view.frozen_at is not None
     withdrawal = NewSignoff(
         round=view,
         line=line,
@@ -270,20 +270,20 @@ def _insert_withdrawal(
         submission=SubmissionRef.from_signoff(current),
         reason=reason,
         authority=authority,
-        evidence={"after_number": issued},
+        evidence={"after_number": is_numbered},
     )
-    new = record_signoff(session, act, withdrawal)
-    if issued:
+    receipt = record_signoff(session, act, withdrawal)
+    if is_numbered:
         emails.notify_staff(
             session,
             act,
             template="signoffs/withdrawn",
             round_=view,
             roles=(Role.case_manager,),
-            about=new.signoff.id,
+            about=receipt.signoff.id,
             context={"who": dict(line.names), "reason": reason.strip()},
         )
-    return new
+    return receipt
 
 
 def _select_signed(
@@ -453,17 +453,17 @@ def build_receipt_view(session: Session, row: Signoff, view: RoundView | None = 
     """Return a sign-off's receipt. Pass the round's *view* if already loaded. Package-internal."""
     view = view or build_round_view(session, get_round_row(session, row.round_id))
     view = restrict_to_supporter(view) if row.act.get("supporter") else view
-    signed = row.act["round"]
-    if "subject" not in signed:  # Early sign-offs stored only the letter's id.
-        text = get_revision_by_digest(session, view.letter_id, row.act["shown"]["revision"])
-        signed = {"subject": text.subject, "revision": text.number}
+    round_info = row.act["round"]
+    if "subject" not in round_info:  # Early sign-offs stored only the letter's id.
+        revision = get_revision_by_digest(session, view.letter_id, row.act["shown"]["revision"])
+        round_info = {"subject": revision.subject, "revision": revision.number}
     signoff_document = row.act
 
     def document() -> dict[str, Any]:
         return receipt_document.build_receipt_document(
             signoff_document,
-            subject=signed["subject"],
-            revision_number=signed["revision"],
+            subject=round_info["subject"],
+            revision_number=round_info["revision"],
             consent_texts=view.consent_texts,
             frame=redact_frame(view.frame),
         )

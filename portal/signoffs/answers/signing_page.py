@@ -115,9 +115,9 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     if submission is not None and submission.state == "returned":
         submission = None
     digests = get_current_digests(view, submission.digest if submission else None)
-    signed = service.get_last_approved_revision(session, act, letter_id=view.letter_id)
+    approved_id = service.get_last_approved_revision(session, act, letter_id=view.letter_id)
     context = build_signoff_page_context(
-        session, act, view=view, member_id=line.member_id, shown=digests, signed=signed
+        session, act, view=view, member_id=line.member_id, shown=digests, signed=approved_id
     )
     counts = Counter[works.WorkListing]()
     for listing, number in works.count_works_by_consent(session, submission.id).items() if submission else ():
@@ -276,10 +276,10 @@ def get_changes_since_last_round(session: Session, view: RoundView, member_id: s
 
 
 def _get_unseen_changes(
-    session: Session, act: Actor, view: RoundView, member_id: str, signed: str | None
+    session: Session, act: Actor, view: RoundView, member_id: str, approved_id: str | None
 ) -> UnseenChanges | None:
-    if signed is not None:
-        return _compare_revisions(session, view, signed, was_approved=True)
+    if approved_id is not None:
+        return _compare_revisions(session, view, approved_id, was_approved=True)
     if (
         read := read_confirmations.get_last_read_revision(session, act, letter_id=view.letter_id)
     ) is not None:
