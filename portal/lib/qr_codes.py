@@ -47,7 +47,7 @@ def _get_mask_changes(version: int) -> tuple[int, ...]:
 @lru_cache(8)
 def _get_scored_modules(size: int) -> int:
     """Return all modules except the format and version information, which are scored as light."""
-    reserved = [(8, at) for at in (*range(6), 7, 8, *range(size - 8, size))]
+    reserved = [(8, index) for index in (*range(6), 7, 8, *range(size - 8, size))]
     if size >= 45:  # From version 7.
         reserved += [(row, column) for row in range(6) for column in range(size - 11, size - 8)]
     modules = bytearray(b"\x01" * size * size)

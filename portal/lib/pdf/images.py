@@ -19,9 +19,9 @@ from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName
 from portal.core.digest import digest_bytes
 from portal.lib.pdf.text.font_subsets import PdfStream
 
-_SIGNATURE = b"\x89PNG\r\n\x1a\n"
-_JPEG = b"\xff\xd8\xff"
-_FRAMES = frozenset({0xC0, 0xC1, 0xC2})
+_PNG_SIGNATURE = b"\x89PNG\r\n\x1a\n"
+_JPEG_SIGNATURE = b"\xff\xd8\xff"
+_FRAME_MARKERS = frozenset({0xC0, 0xC1, 0xC2})
 """The frame markers of the JPEG types that PDF readers decode: baseline, extended and progressive."""
 GREY, RGB, PALETTE = 0, 2, 3
 """PNG colour types, as used in `PngImage.colours`."""
@@ -56,17 +56,17 @@ class PngImage:
         samples = 3 if self.colours == RGB else 1
         length = (self.width * self.bits * samples + 7) // 8
         data = zlib.decompress(self.lines)
-        stored = (data[at + 1 : at + 1 + length] for at in range(0, len(data), length + 1))
+        pixel_rows = (data[offset + 1 : offset + 1 + length] for offset in range(0, len(data), length + 1))
         return tuple(
             number
-            for number, line in enumerate(stored)
+            for number, line in enumerate(pixel_rows)
             if data[number * (length + 1)] == 0 and line == line[:samples] * (length // samples)
         )
 
     def stream(self) -> PdfStream:
         """Return the image as a PDF stream, with the parameters needed to decode it."""
         samples = 3 if self.colours == RGB else 1
-        space = {GREY: PDFName("DeviceGray"), RGB: PDFName("DeviceRGB")}.get(self.colours) or PDFArray(
+        colour_space = {GREY: PDFName("DeviceGray"), RGB: PDFName("DeviceRGB")}.get(self.colours) or PDFArray(
             [
                 PDFName("Indexed"),
                 PDFName("DeviceRGB"),
@@ -86,7 +86,7 @@ class PngImage:
             "Width": self.width,
             "Height": self.height,
             "BitsPerComponent": self.bits,
-            "ColorSpace": space,
+            "ColorSpace": colour_space,
             "Filter": PDFName("FlateDecode"),
             "DecodeParms": PDFDictionary(predictor),
         }
@@ -125,7 +125,7 @@ PdfImage = PngImage | JpegImage
 
 def read_image(data: bytes) -> PdfImage:
     """Parse a PNG or JPEG file. Raises `UnusableImageError`."""
-    return read_jpeg(data) if data.startswith(_JPEG) else read_png(data)
+    return read_jpeg(data) if data.startswith(_JPEG_SIGNATURE) else read_png(data)
 
 
 def describe_image(data: bytes) -> dict[str, Any]:
@@ -141,40 +141,40 @@ def describe_image(data: bytes) -> dict[str, Any]:
 
 def read_jpeg(data: bytes) -> JpegImage:
     """Parse a JPEG file (ISO/IEC 10918-1) with three 8-bit channels. Raises `UnusableImageError`."""
-    at = 2
-    while at + 10 <= len(data) and data.startswith(_JPEG) and data[at] == 0xFF:
-        kind, (length,) = data[at + 1], struct.unpack_from(">H", data, at + 2)
-        if kind in _FRAMES:
-            bits, height, width, colours = struct.unpack_from(">BHHB", data, at + 4)
-            if (bits, colours) != (8, 3):
+    offset = 2
+    while offset + 10 <= len(data) and data.startswith(_JPEG_SIGNATURE) and data[offset] == 0xFF:
+        marker, (length,) = data[offset + 1], struct.unpack_from(">H", data, offset + 2)
+        if marker in _FRAME_MARKERS:
+            bits, height, width, channels = struct.unpack_from(">BHHB", data, offset + 4)
+            if (bits, channels) != (8, 3):
                 raise UnusableImageError("it has not three colours of 8 bits")
             return JpegImage(width, height, data)
-        at += 2 + length
+        offset += 2 + length
     raise UnusableImageError("it is no JPEG file, or cut off")
 
 
 def read_png(data: bytes) -> PngImage:
     """Parse a PNG file (ISO/IEC 15948). Raises `UnusableImageError`."""
-    if not data.startswith(_SIGNATURE):
+    if not data.startswith(_PNG_SIGNATURE):
         raise UnusableImageError("it is no PNG file")
-    parts: dict[bytes, bytes] = {}
+    chunks: dict[bytes, bytes] = {}
     for kind, body in _iter_chunks(data):
-        parts[kind] = parts.get(kind, b"") + body
-    header, lines = parts.get(b"IHDR", b""), parts.get(b"IDAT", b"")
+        chunks[kind] = chunks.get(kind, b"") + body
+    header, lines = chunks.get(b"IHDR", b""), chunks.get(b"IDAT", b"")
     if len(header) != 13 or not lines:
         raise UnusableImageError("the file is cut off")
     width, height, bits, colours, _packing, _filter, interlaced = struct.unpack(">IIBBBBB", header)
-    if b"tRNS" in parts or colours not in {GREY, RGB, PALETTE}:
+    if b"tRNS" in chunks or colours not in {GREY, RGB, PALETTE}:
         raise UnusableImageError("it is transparent")
     if interlaced:
         raise UnusableImageError("it is interlaced")
-    return PngImage(width, height, bits, colours, parts.get(b"PLTE", b""), lines)
+    return PngImage(width, height, bits, colours, chunks.get(b"PLTE", b""), lines)
 
 
 def _iter_chunks(data: bytes) -> Iterator[tuple[bytes, bytes]]:
     """Yield the type and data of each PNG chunk, in order."""
-    at = len(_SIGNATURE)
-    while at + 8 <= len(data):
-        (length,) = struct.unpack_from(">I", data, at)
-        yield data[at + 4 : at + 8], data[at + 8 : at + 8 + length]
-        at += 12 + length
+    offset = len(_PNG_SIGNATURE)
+    while offset + 8 <= len(data):
+        (length,) = struct.unpack_from(">I", data, offset)
+        yield data[offset + 4 : offset + 8], data[offset + 8 : offset + 8 + length]
+        offset += 12 + length

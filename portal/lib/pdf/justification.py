@@ -22,7 +22,7 @@ from portal.lib.pdf.text.line_breaks import fill_lines
 
 # All lengths are in thousandths of the font size.
 _SQUEEZE: Final = 180
-"""How much of its blank half a mark gives up. Poppler ends a line at an overlap of 200."""
+"""How much a punctuation mark's blank half is narrowed. Poppler ends a line at an overlap of 200."""
 _MAX_GAP: Final = 90
 _STEPS: Final = (
     ({"script"}, _MAX_GAP),
@@ -59,7 +59,7 @@ def _classify_gap(char: str, following: str) -> str:
 
 @dataclass
 class JustifiedTextBlock(RichTextBlock):
-    """A Japanese paragraph whose lines, other than the last and those ended by hand, reach the margin."""
+    """A Japanese paragraph whose lines, other than the last and those with a line feed, reach the margin."""
 
     # While measuring, the same text is filled many times.
     _atoms: list[str] = field(default_factory=list, init=False)
@@ -98,23 +98,23 @@ class JustifiedTextBlock(RichTextBlock):
         atoms = self._atoms
         ends = [*accumulate(map(len, atoms))]
 
-        def fill(at: int) -> list[str]:
-            rest = atoms[bisect_right(ends, at) :]
-            return fill_lines(rest, lambda start, end: self._width(at + start, at + end), available)
+        def fill(offset: int) -> list[str]:
+            tail = atoms[bisect_right(ends, offset) :]
+            return fill_lines(tail, lambda start, end: self._width(offset + start, offset + end), available)
 
-        lines, at = fill(0), 0
+        lines, offset = fill(0), 0
         for number in range(len(lines)):
             if number >= len(lines) - 1:
                 break
-            line, index = lines[number], bisect_right(ends, at + len(lines[number]))
-            can_grow = at + len(line) in ends and not line.endswith("\n")  # Not inside an overlong word.
-            if can_grow and self._is_loose(at, line, available):
+            line, index = lines[number], bisect_right(ends, offset + len(lines[number]))
+            can_grow = offset + len(line) in ends and not line.endswith("\n")  # Not inside an overlong word.
+            if can_grow and self._is_loose(offset, line, available):
                 longer = (line + atoms[index]).rstrip()
                 kinds = [_classify_gap(*pair) for pair in pairwise(longer)]
-                width = self._width(at, at + len(longer))
+                width = self._width(offset, offset + len(longer))
                 if width - _SQUEEZE * kinds.count("pause") <= available:
                     lines[number:] = [line + atoms[index], *filter(None, fill(ends[index]))]
-            at += len(lines[number])
+            offset += len(lines[number])
         return lines
 
     def _is_loose(self, at: int, line: str, available: float) -> bool:
@@ -132,23 +132,23 @@ class JustifiedTextBlock(RichTextBlock):
         """Break the text into lines, a little narrower if that avoids a last line of a few characters."""
         best = self._fill_lines(available)
         if len(best) > 1 and len(best[-1].rstrip()) <= _RUNT_LENGTH:
-            for less in (1000, 2000, 3000):
-                tried = self._fill_lines(available - less)
-                if len(tried) == len(best) and len(tried[-1].rstrip()) > _RUNT_LENGTH:
-                    return tried
+            for reduction in (1000, 2000, 3000):
+                candidate = self._fill_lines(available - reduction)
+                if len(candidate) == len(best) and len(candidate[-1].rstrip()) > _RUNT_LENGTH:
+                    return candidate
         return best
 
 
 def space_line(glyphs: Sequence[Glyph], width: float, *, justify: bool) -> list[Glyph]:
     """Return a line's glyphs with their final advances, stretched towards *width* if *justify* is set."""
     kinds = [_classify_gap(glyph.text[:1], following.text[:1]) for glyph, following in pairwise(glyphs)]
-    added = [*(-_SQUEEZE * (kind == "squeeze") for kind in kinds), 0][: len(glyphs)]
-    slack = int(width) - sum(glyph.advance for glyph in glyphs) - sum(added)
+    extras = [*(-_SQUEEZE * (kind == "squeeze") for kind in kinds), 0][: len(glyphs)]
+    slack = int(width) - sum(glyph.advance for glyph in glyphs) - sum(extras)
     steps = _STEPS if justify else _STEPS[:1]
-    for growing, limit in steps if slack >= 0 else [({"pause"}, -_SQUEEZE)]:
-        gaps = [at for at, kind in enumerate(kinds) if kind in growing]
+    for gap_kinds, limit in steps if slack >= 0 else [({"pause"}, -_SQUEEZE)]:
+        gaps = [index for index, kind in enumerate(kinds) if kind in gap_kinds]
         spread = min(slack, limit * len(gaps), key=abs)
-        for number, at in enumerate(gaps):
-            added[at] += spread * (number + 1) // len(gaps) - spread * number // len(gaps)
+        for number, index in enumerate(gaps):
+            extras[index] += spread * (number + 1) // len(gaps) - spread * number // len(gaps)
         slack -= spread
-    return [glyph.widen(more) if more else glyph for glyph, more in zip(glyphs, added, strict=True)]
+    return [glyph.widen(extra) if extra else glyph for glyph, extra in zip(glyphs, extras, strict=True)]

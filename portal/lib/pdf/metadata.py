@@ -144,10 +144,10 @@ class StructureTree:
 
     def mark(self, page: int, node: StructureNode) -> int:
         """Return the marked-content id for the next piece of *node* on *page*."""
-        marked = self._pages.setdefault(page, [])
-        marked.append(node)
-        node.kids.append((page, len(marked) - 1))
-        return len(marked) - 1
+        nodes = self._pages.setdefault(page, [])
+        nodes.append(node)
+        node.kids.append((page, len(nodes) - 1))
+        return len(nodes) - 1
 
     def write(self, document: Any, pages: int) -> None:
         root = PDFDictionary({"Type": PDFName("StructTreeRoot")})
@@ -216,8 +216,8 @@ def write_metadata(document: Any, about: PdfMetadata, attachments: Sequence[PdfA
     catalog.ViewerPreferences = PDFDictionary({"DisplayDocTitle": "true"})
     document.info = _Info(about)
     packet = _build_xmp(about).encode("utf-8")
-    kind = {"Type": PDFName("Metadata"), "Subtype": PDFName("XML")}
-    catalog.Metadata = document.Reference(PdfStream(kind, packet, packed=False))
+    entries = {"Type": PDFName("Metadata"), "Subtype": PDFName("XML")}
+    catalog.Metadata = document.Reference(PdfStream(entries, packet, packed=False))
     profile = document.Reference(PdfStream({"N": 3}, build_srgb_profile()))
     intent = {
         "Type": PDFName("OutputIntent"),
@@ -231,7 +231,7 @@ def write_metadata(document: Any, about: PdfMetadata, attachments: Sequence[PdfA
         _write_attachments(document, about, attachments)
 
 
-def _write_attachments(document: Any, about: PdfMetadata, attachments: Sequence[PdfAttachment]) -> None:
+def _write_attachments(document: Any, metadata: PdfMetadata, attachments: Sequence[PdfAttachment]) -> None:
     names: list[Any] = []
     associated: list[Any] = []
     for attachment in sorted(attachments, key=lambda attachment: attachment.name):
@@ -240,7 +240,7 @@ def _write_attachments(document: Any, about: PdfMetadata, attachments: Sequence[
         parameters = {
             "Size": len(attachment.data),
             "CheckSum": _Hex(checksum),
-            "ModDate": _Date(about.made_at),
+            "ModDate": _Date(metadata.made_at),
         }
         entries = {
             "Type": PDFName("EmbeddedFile"),
@@ -324,13 +324,13 @@ def _escape_xmp(text: str) -> str:
     )  # See `encode_pdf_string`.
 
 
-def _build_xmp(about: PdfMetadata) -> str:
+def _build_xmp(metadata: PdfMetadata) -> str:
     """Build the XMP packet, declaring PDF/A-3 with conformance level A (accessible) and PDF/UA-1."""
-    at = f"{about.made_at:%Y-%m-%dT%H:%M:%SZ}"
+    timestamp = f"{metadata.made_at:%Y-%m-%dT%H:%M:%SZ}"
     alternatives = '<rdf:Alt><rdf:li xml:lang="x-default">{}</rdf:li></rdf:Alt>'
     subject = ""
-    if about.subject:
-        subject = f"<dc:description>{alternatives.format(_escape_xmp(about.subject))}</dc:description>"
+    if metadata.subject:
+        subject = f"<dc:description>{alternatives.format(_escape_xmp(metadata.subject))}</dc:description>"
     return (
         '<?xpacket begin="\ufeff" id="W5M0MpCehiHzreSzNTczkc9d"?><x:xmpmeta xmlns:x="adobe:ns:meta/">'
         '<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#"><rdf:Description rdf:about=""'
@@ -338,9 +338,9 @@ def _build_xmp(about: PdfMetadata) -> str:
         ' xmlns:pdf="http://ns.adobe.com/pdf/1.3/" xmlns:pdfaid="http://www.aiim.org/pdfa/ns/id/"'
         ' xmlns:pdfuaid="http://www.aiim.org/pdfua/ns/id/">'
         "<dc:format>application/pdf</dc:format>"
-        f"<dc:title>{alternatives.format(_escape_xmp(about.title))}</dc:title>{subject}"
-        f"<dc:creator><rdf:Seq><rdf:li>{_escape_xmp(about.author)}</rdf:li></rdf:Seq></dc:creator>"
-        f"<xmp:CreateDate>{at}</xmp:CreateDate><xmp:ModifyDate>{at}</xmp:ModifyDate>"
+        f"<dc:title>{alternatives.format(_escape_xmp(metadata.title))}</dc:title>{subject}"
+        f"<dc:creator><rdf:Seq><rdf:li>{_escape_xmp(metadata.author)}</rdf:li></rdf:Seq></dc:creator>"
+        f"<xmp:CreateDate>{timestamp}</xmp:CreateDate><xmp:ModifyDate>{timestamp}</xmp:ModifyDate>"
         f"<xmp:CreatorTool>{PRODUCER}</xmp:CreatorTool><pdf:Producer>{PRODUCER}</pdf:Producer>"
         "<pdfaid:part>3</pdfaid:part><pdfaid:conformance>A</pdfaid:conformance>"
         f"<pdfuaid:part>1</pdfuaid:part></rdf:Description>{_UA_SCHEMA}</rdf:RDF></x:xmpmeta>"

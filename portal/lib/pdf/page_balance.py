@@ -17,10 +17,10 @@ from portal.lib.pdf.pagination import FlowBlock, PageBreak, PageFrame, Paginator
 MIN_PAGE_CONTENT: Final = 72.0
 """A page with less content than this, in points, is nearly empty. It is about five lines of body text."""
 _TIGHTER_SPACING: Final = (0.8, 0.6)
-_STEP: Final = 15.0
+_RESERVE_STEP: Final = 15.0
 
 _Measured = tuple[FlowBlock, list[float]]
-_KEPT_LINES: Final = 3
+_LINES_WITH_NEXT: Final = 3
 _MAX_WHOLE_HEIGHT: Final = 200.0
 """Another kind of block, such as a table, is kept whole if it is no taller than this, in points."""
 
@@ -75,19 +75,19 @@ class _PartPaginator(Paginator):
 
     def _place_chain(self, chain: Sequence[_Measured]) -> None:
         """Place blocks that are kept together. A chain taller than a page ends with its longest block."""
-        need = 0.0
+        needed_height = 0.0
         for number, (block, heights) in enumerate(chain, 1):
             is_last = number == len(chain)
             required = heights[: self._count_required(block, len(heights))] if is_last else heights
-            need += self.scale_gap(block.before + (0.0 if is_last else block.after))
-            need += sum(required) + self.noted(block, 0, len(required))
-        if need > self._frame.top - self._frame.bottom and len(chain) > 1:
+            needed_height += self.scale_gap(block.before + (0.0 if is_last else block.after))
+            needed_height += sum(required) + self.noted(block, 0, len(required))
+        if needed_height > self._frame.top - self._frame.bottom and len(chain) > 1:
             longest = max(range(len(chain) - 1), key=lambda index: sum(chain[index][1]))
             if len(chain[longest][1]) > self._count_required(chain[longest][0], len(chain[longest][1])):
                 self._place_chain(chain[: longest + 1])
                 self._place_chain(chain[longest + 1 :])
                 return
-        if need > self.room:
+        if needed_height > self.room:
             self.turn()
         for block, heights in chain:
             self.place(block, heights)
@@ -104,16 +104,16 @@ def paginate_balanced(blocks: Iterable[FlowBlock | PageBreak], frame: PageFrame)
     pages: list[list[PlacedBlock]] = []
     current: list[_Measured] = []
     placed: _PartPaginator | None = None
-    later = replace(frame, first_top=frame.top)
+    later_frame = replace(frame, first_top=frame.top)
     for is_optional, part in _split_into_parts(blocks, frame.width):
         height = sum(sum(heights) for _, heights in part)
         if placed and is_optional and height < frame.top - frame.bottom:
-            joined = _paginate_part([*current, *part], later if pages else frame)
+            joined = _paginate_part([*current, *part], later_frame if pages else frame)
             if len(joined.result) <= len(placed.result) or height < MIN_PAGE_CONTENT:
                 current, placed = [*current, *part], joined
                 continue
         pages += placed.result if placed else ()
-        current, placed = part, _paginate_part(part, later if pages else frame)
+        current, placed = part, _paginate_part(part, later_frame if pages else frame)
     return [*pages, *(placed.result if placed else ())]
 
 
@@ -141,10 +141,10 @@ def _paginate_part(part: Sequence[_Measured], frame: PageFrame) -> _PartPaginato
     count = len(plain.result)
     if count < 2 or not plain.ends_sparse:
         return plain
-    reserves = range(1, int((frame.top - frame.bottom) / 2 / _STEP))
+    reserves = range(1, int((frame.top - frame.bottom) / 2 / _RESERVE_STEP))
     for adjustment in (
         *(_Adjustment(count - 1, spacing=spacing) for spacing in _TIGHTER_SPACING),
-        *(_Adjustment(count - 1, reserve=steps * _STEP) for steps in reserves),
+        *(_Adjustment(count - 1, reserve=steps * _RESERVE_STEP) for steps in reserves),
     ):
         adjusted = _PartPaginator(frame, part, adjustment)
         if len(adjusted.result) <= count and not adjusted.ends_sparse:
@@ -179,7 +179,7 @@ class _LineRange(FlowBlock):
 def keep_end_with_next(block: FlowBlock, width: float) -> list[FlowBlock]:
     """Return blocks that print as *block* does, and whose end stays on the page of whatever follows."""
     heights = block.measure(width)
-    split = len(heights) - _KEPT_LINES
+    split = len(heights) - _LINES_WITH_NEXT
     if isinstance(block, TextBlock) and split >= 2 and not block.whole:
         return [
             _LineRange(block, range(split), before=block.before),

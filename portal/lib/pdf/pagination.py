@@ -67,7 +67,7 @@ class FlowBlock(Protocol):
         return end
 
     def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
-        """Draw the slices from *start* to *end* below *top*."""
+        """Draw the slices from *start* to *end* on the canvas *sheet*, below *top*."""
 
 
 @dataclass
@@ -75,7 +75,8 @@ class TextBlock(FlowBlock):
     """A paragraph, heading or list item.
 
     `label` is drawn at `label_indent` on the first line, and the text is indented by `indent`. `language_tag`
-    marks text in a language that has no font family of its own.
+    marks text in a language that has no font family of its own. `narrow` is the right indent, and `whole`
+    forbids splitting the block across pages.
     """
 
     text: str
@@ -106,16 +107,16 @@ class TextBlock(FlowBlock):
         available = (width - self.indent - self.narrow) * 1000 / self.size
         self._lines = []
         self._check_printable()
-        broken, at = self._break_lines(available), 0
-        for number, line in enumerate(broken, 1):
-            runs = self._shape_line(at, line.rstrip(" \u3000\n"))
-            at += len(line)
-            wide = total_width(runs)
-            justified = self.justify and number < len(broken) and not line.endswith("\n")
+        lines, start = self._break_lines(available), 0
+        for number, line in enumerate(lines, 1):
+            runs = self._shape_line(start, line.rstrip(" \u3000\n"))
+            start += len(line)
+            extent = total_width(runs)
+            justified = self.justify and number < len(lines) and not line.endswith("\n")
             if self.style.language == "ja" and self.align == "left":
-                runs = _add_script_spacing(runs, available - wide, justified=justified)
+                runs = _add_script_spacing(runs, available - extent, justified=justified)
             extra = _justification_gap(runs, available - total_width(runs)) if justified else 0.0
-            offset = {"right": available - wide, "centre": (available - wide) / 2}.get(self.align, 0.0)
+            offset = {"right": available - extent, "centre": (available - extent) / 2}.get(self.align, 0.0)
             self._lines.append((runs, self.indent + offset * self.size / 1000, extra))
         return [self.leading] * len(self._lines)
 
@@ -127,10 +128,10 @@ class TextBlock(FlowBlock):
         best = self._fill_lines(available)
         if not self.justify and self.style.language != "ja":
             return best
-        for less in (0, 1000, 2000):
-            tried = self._fill_lines(available - less) if less else best
-            if len(tried) < 2 or len(tried[-1].rstrip()) > _RUNT_LENGTH:
-                return tried if len(tried) == len(best) else best
+        for reduction in (0, 1000, 2000):
+            candidate = self._fill_lines(available - reduction) if reduction else best
+            if len(candidate) < 2 or len(candidate[-1].rstrip()) > _RUNT_LENGTH:
+                return candidate if len(candidate) == len(best) else best
         return best
 
     @property
@@ -147,8 +148,8 @@ class TextBlock(FlowBlock):
 
     def _check_printable(self) -> None:
         """Reject unprintable text before line breaking, so that the error names the whole line."""
-        for whole in self.text.split("\n"):
-            self.style.runs(whole)
+        for line in self.text.split("\n"):
+            self.style.runs(line)
 
     def _fill_lines(self, available: float) -> list[str]:
         return list(line_breaks.break_lines_cached(self.text, self.style, available))
@@ -205,22 +206,26 @@ def _add_script_spacing(runs: tuple[GlyphRun, ...], slack: float, *, justified: 
     if "latin" not in kinds:
         return runs
     boundaries = [
-        n for n, (script, other) in enumerate(pairwise(kinds)) if script and other and script != other
+        n
+        for n, (script, following) in enumerate(pairwise(kinds))
+        if script and following and script != following
     ]
     if not boundaries or slack < len(boundaries):
         return runs
-    wide = [n for n in boundaries if kinds[n] == "japanese"]
-    others = count_stretchable_glyphs(runs) - len(wide) - 1
-    left = slack - _MAX_GAP * len(boundaries)
-    extra = left / others if justified and others > _MIN_GAPS and 0 < left <= _MAX_GAP * others else 0.0
+    after_japanese = [n for n in boundaries if kinds[n] == "japanese"]
+    gaps = count_stretchable_glyphs(runs) - len(after_japanese) - 1
+    spare = slack - _MAX_GAP * len(boundaries)
+    extra = spare / gaps if justified and gaps > _MIN_GAPS and 0 < spare <= _MAX_GAP * gaps else 0.0
     gap = min(_MAX_GAP, slack / len(boundaries))
-    positions = [(n, at) for n, run in enumerate(runs) for at, glyph in enumerate(run.glyphs) if glyph.text]
+    positions = [
+        (n, index) for n, run in enumerate(runs) for index, glyph in enumerate(run.glyphs) if glyph.text
+    ]
     spaced = list(runs)
     for boundary in boundaries:
-        n, at = positions[boundary]
+        n, index = positions[boundary]
         glyphs = list(spaced[n].glyphs)
-        more = int(gap - (extra if boundary in wide else 0.0))
-        glyphs[at] = glyphs[at].widen(more)
+        added = int(gap - (extra if boundary in after_japanese else 0.0))
+        glyphs[index] = glyphs[index].widen(added)
         spaced[n] = GlyphRun(runs[n].face, tuple(glyphs))
     return tuple(spaced)
 
@@ -367,13 +372,13 @@ class Paginator:
         """Place the block at the current position, splitting it across pages as needed."""
         start, count = 0, len(heights)
         self._y -= 0.0 if self.empty else self.scale_gap(block.before)
-        least, last = self.get_least(block, count)
+        min_first, min_last = self.get_least(block, count)
         while start < count:
             repeated = block.again(start) if self.empty or start else 0.0
             end = self._find_fitting_end(block, heights, start, self.room - repeated)
             if end < count:
-                end = block.foot(min(end, count - last))  # Avoid widows and stranded group headings.
-            if end - start < (least if start == 0 else 1):
+                end = block.foot(min(end, count - min_last))  # Avoid widows and stranded group headings.
+            if end - start < (min_first if start == 0 else 1):
                 if not self.empty:
                     self.turn()
                     continue
@@ -412,35 +417,35 @@ def _longest_string(block: FlowBlock, start: int) -> str:
 
 def paginate_blocks(blocks: Iterable[FlowBlock | PageBreak], frame: PageFrame) -> list[list[PlacedBlock]]:
     """Lay out *blocks* and return the contents of each page. Linear in the number of slices."""
-    pages = Paginator(frame)
-    waiting: list[tuple[FlowBlock, list[float]]] = []
+    paginator = Paginator(frame)
+    chain: list[tuple[FlowBlock, list[float]]] = []
     for block in blocks:
         if isinstance(block, PageBreak):
-            _place_chain(pages, waiting)
-            waiting = []
-            pages.turn()
+            _place_chain(paginator, chain)
+            chain = []
+            paginator.turn()
             continue
-        waiting.append((block, block.measure(frame.width)))
+        chain.append((block, block.measure(frame.width)))
         if not block.keep:
-            _place_chain(pages, waiting)
-            waiting = []
-    _place_chain(pages, waiting)
-    return pages.finish()
+            _place_chain(paginator, chain)
+            chain = []
+    _place_chain(paginator, chain)
+    return paginator.finish()
 
 
-def _place_chain(pages: Paginator, chain: Sequence[tuple[FlowBlock, list[float]]]) -> None:
+def _place_chain(paginator: Paginator, chain: Sequence[tuple[FlowBlock, list[float]]]) -> None:
     """Place a keep-with-next chain of blocks on this page, or start it on the next."""
-    need = 0.0
+    needed_height = 0.0
     for number, (block, heights) in enumerate(chain):
-        last = number == len(chain) - 1
+        is_last = number == len(chain) - 1
         # Require all of each heading, and the first slices of the last block.
-        required = heights[: block.least()[0]] if last else heights
-        need += block.before + sum(required) + (0.0 if last else block.after)
-        need += pages.noted(block, 0, len(required))
-    if chain and need > pages.room:
-        pages.turn()
+        required = heights[: block.least()[0]] if is_last else heights
+        needed_height += block.before + sum(required) + (0.0 if is_last else block.after)
+        needed_height += paginator.noted(block, 0, len(required))
+    if chain and needed_height > paginator.room:
+        paginator.turn()
     for block, heights in chain:
-        pages.place(block, heights)
+        paginator.place(block, heights)
 
 
 def draw_pages(

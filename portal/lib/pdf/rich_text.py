@@ -82,34 +82,36 @@ class RichTextBlock(TextBlock):
 
     def _check_printable(self) -> None:
         for piece in self.pieces:
-            for whole in piece.text.split("\n"):
-                piece.style.runs(whole)
+            for line in piece.text.split("\n"):
+                piece.style.runs(line)
 
     def _fill_lines(self, available: float) -> list[str]:
         return line_breaks.fill_lines(self._split(), self._width, available)
 
     def _split(self) -> list[str]:
         """Split the text into the pieces between which a line may break."""
-        marks = {at for at, piece in zip(self._starts, self.pieces, strict=True) if piece.note is not None}
-        marks |= self.unbroken
+        no_break = {
+            offset for offset, piece in zip(self._starts, self.pieces, strict=True) if piece.note is not None
+        }
+        no_break |= self.unbroken
         parts: list[str] = []
-        at = 0
+        offset = 0
         for atom in line_breaks.split_unbreakable(self.text):
-            if at in marks and parts and not parts[-1].endswith("\n"):
+            if offset in no_break and parts and not parts[-1].endswith("\n"):
                 parts[-1] += atom  # Keep a footnote mark with the preceding text.
             else:
                 parts.append(atom)
-            at += len(atom)
+            offset += len(atom)
         return parts
 
     def _slice_spans(self, start: int, end: int) -> list[tuple[TextSpan, str]]:
         """Return each span's part of the text between two offsets."""
         parts: list[tuple[TextSpan, str]] = []
         for number in range(max(bisect_right(self._starts, start) - 1, 0), len(self.pieces)):
-            begins, piece = self._starts[number], self.pieces[number]
-            if begins >= end:
+            offset, piece = self._starts[number], self.pieces[number]
+            if offset >= end:
                 break
-            parts.append((piece, self.text[max(start, begins) : min(end, begins + len(piece.text))]))
+            parts.append((piece, self.text[max(start, offset) : min(end, offset + len(piece.text))]))
         return parts
 
     def _width(self, start: int, end: int) -> float:
@@ -177,11 +179,11 @@ class RichTextBlock(TextBlock):
         self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[GlyphRun], extra: float
     ) -> None:
         """Draw a dot above each Japanese letter or digit, as a zero-length line with round caps."""
-        out = [f"q 1 J {self.size * _DOT_DIAMETER:.2f} w {format_rgb(self.colour)} RG"]
+        operators = [f"q 1 J {self.size * _DOT_DIAMETER:.2f} w {format_rgb(self.colour)} RG"]
         for glyph in (glyph for run in runs for glyph in run.glyphs):
-            wide = glyph.advance
+            advance = glyph.advance
             if glyph.text and is_full_width(glyph.text[0]) and unicodedata.category(glyph.text[0])[0] in "LN":
-                point = f"{x + wide * self.size / 2000:.2f} {y + self.size * _DOT_HEIGHT:.2f}"
-                out.append(f"{point} m {point} l S")
-            x += (wide + (extra if glyph.text and wide >= 900 else 0.0)) * self.size / 1000
-        sheet.put(" ".join([*out, "Q"]))
+                point = f"{x + advance * self.size / 2000:.2f} {y + self.size * _DOT_HEIGHT:.2f}"
+                operators.append(f"{point} m {point} l S")
+            x += (advance + (extra if glyph.text and advance >= 900 else 0.0)) * self.size / 1000
+        sheet.put(" ".join([*operators, "Q"]))

@@ -19,7 +19,7 @@ from portal.lib.pdf.text.line_breaks import wrap_to_width
 
 @dataclass(frozen=True, slots=True)
 class PdfColumn:
-    """A table column. `width` is in points and includes padding; `align` is "left" or "right"."""
+    """A column with the header `head`. `width` is in points, with padding; `align` is "left" or "right"."""
 
     head: str
     width: float
@@ -53,7 +53,7 @@ class PdfTableStyle:
     """A table's fonts and spacing, in points.
 
     With `tagged` set to "cells", every cell gets an element in the structure tree. With "page", all rows on a
-    page share one, which suits very long tables.
+    page share one, which suits very long tables. `continued` follows a repeated group heading.
     """
 
     style: FontFamily
@@ -68,7 +68,7 @@ class PdfTableStyle:
 
 @dataclass
 class TableBlock:
-    """A flow block with a header, rows and group headings."""
+    """A flow block with a header, rows and group headings. `look` is its style."""
 
     columns: Sequence[PdfColumn]
     rows: Sequence[PdfRow | GroupHeading]
@@ -91,7 +91,7 @@ class TableBlock:
         self._laid, self._heights, self._owner = {}, [], []
         look, group_row = self.look, -1
         widths = [(column.width - look.gutter) * 1000 / look.size for column in self.columns]
-        single = look.leading + look.pad * 2
+        single_line_height = look.leading + look.pad * 2
         for number, row in enumerate(self.rows):
             if isinstance(row, GroupHeading):
                 group_row = number
@@ -99,7 +99,7 @@ class TableBlock:
                 self._laid[number] = [title]
                 self._heights.append(len(title) * look.leading + look.pad * 2 + look.pad * 2)
             elif self._fits(row, widths):
-                self._heights.append(single)
+                self._heights.append(single_line_height)
             else:
                 wrapped = [self._cell(cell, column) for cell, column in zip(row, self.columns, strict=True)]
                 self._laid[number] = wrapped
@@ -136,18 +136,18 @@ class TableBlock:
 
     def foot(self, end: int) -> int:
         """Choose a break that keeps a group's heading with two rows, and its last two rows together."""
-        rows, left = self.rows, end
+        rows, cut = self.rows, end
         if (
             end + 1 < len(rows)
             and not isinstance(rows[end], GroupHeading)
             and isinstance(rows[end + 1], GroupHeading)
         ):
-            left -= 1  # Otherwise one row of the group would be alone on the next page.
-        if left > 1 and isinstance(rows[left - 2], GroupHeading) and not isinstance(rows[left], GroupHeading):
-            left -= 1  # Otherwise one row of the group would be alone on this page.
-        while left > 0 and isinstance(rows[left - 1], GroupHeading):
-            left -= 1
-        return left or end
+            cut -= 1  # Otherwise one row of the group would be alone on the next page.
+        if cut > 1 and isinstance(rows[cut - 2], GroupHeading) and not isinstance(rows[cut], GroupHeading):
+            cut -= 1  # Otherwise one row of the group would be alone on this page.
+        while cut > 0 and isinstance(rows[cut - 1], GroupHeading):
+            cut -= 1
+        return cut or end
 
     def _get_continued_group(self, start: int) -> GroupHeading | None:
         """Return the group that continues at row *start*, or None if that row is its heading."""
@@ -210,8 +210,8 @@ class TableBlock:
     # --- Drawing ---
 
     def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
-        cells = self.look.tagged == "cells"
-        if self._node is None and cells:
+        tags_cells = self.look.tagged == "cells"
+        if self._node is None and tags_cells:
             self._node = sheet.tags.root.add("Table")
         right = x + self._span()
         y = top - self._head_height()
@@ -226,7 +226,7 @@ class TableBlock:
             y -= self._group_height(group)
             rules.append(_rule_operators(x, y, right, 0.25, HAIRLINE_GREY))
         rows = range(start, end)
-        if cells:
+        if tags_cells:
             self._draw_rows(sheet, x, y, rows)
         else:
             with sheet.marked(sheet.tags.root.add("P")):
@@ -243,12 +243,12 @@ class TableBlock:
         style, look = self.look.style, self.look
         row = self._node.add("TR") if first and self._node else None
         for column in self.columns:
-            at = self._edge(x, column)
+            edge = self._edge(x, column)
             mark = sheet.marked(row.add("TH", scope="Column")) if row else sheet.artifact("Pagination")
             with mark:
                 for number, line in enumerate(self._head(column)):
                     y = self._baseline(top, number)
-                    sheet.draw_text(at, y, line, look.size, style=style, align=column.align, colour=GREY)
+                    sheet.draw_text(edge, y, line, look.size, style=style, align=column.align, colour=GREY)
             x += column.width
 
     def _edge(self, x: float, column: PdfColumn) -> float:
@@ -262,7 +262,7 @@ class TableBlock:
         return top - look.pad - line * look.leading - (look.leading + look.size * 0.68) / 2
 
     def _draw_rows(self, sheet: PdfCanvas, x: float, y: float, rows: range) -> None:
-        pen, prefixes = (
+        write, prefixes = (
             sheet.ink.make_text_writer(self.look.style, self.look.size),
             self._get_column_prefixes(x),
         )
@@ -270,8 +270,8 @@ class TableBlock:
             row = self.rows[number]
             node = self._node.add("TR") if self._node else None
             if isinstance(row, GroupHeading):
-                head = node and node.add("TH", scope="Row", columns=len(self.columns))
-                with sheet.marked(head) if head else nullcontext():
+                header = node and node.add("TH", scope="Row", columns=len(self.columns))
+                with sheet.marked(header) if header else nullcontext():
                     self._draw_group(sheet, x, y, self._laid[number][0], row)
             elif node or not prefixes or number in self._laid:
                 wrapped = self._laid.get(number) or [[str(cell)] for cell in row]
@@ -279,7 +279,7 @@ class TableBlock:
             else:  # The fast path for most rows of a long table. The output is the same as `_draw_row`.
                 baseline = f"{self._baseline(y, 0):.2f}"
                 for prefix, cell in zip(prefixes, row, strict=True):
-                    sheet.put(f"{prefix} {baseline} Tm{pen(str(cell))} ET")
+                    sheet.put(f"{prefix} {baseline} Tm{write(str(cell))} ET")
             y -= self._heights[number]
 
     def _get_column_prefixes(self, x: float) -> list[str]:
@@ -304,12 +304,12 @@ class TableBlock:
         look = self.look
         for column, cell, lines in zip(self.columns, row, wrapped, strict=True):
             _, style = self._read(cell)
-            at = self._edge(x, column)
-            pen, operators = sheet.ink.make_text_writer(style, look.size), []
+            edge = self._edge(x, column)
+            write, operators = sheet.ink.make_text_writer(style, look.size), []
             for number, line in enumerate(lines):
                 baseline = self._baseline(y, number)
-                left = at if column.align == "left" else at - style.width(line) * look.size / 1000
-                operators.append(f"1 0 0 1 {left:.2f} {baseline:.2f} Tm{pen(line)}")
+                left = edge if column.align == "left" else edge - style.width(line) * look.size / 1000
+                operators.append(f"1 0 0 1 {left:.2f} {baseline:.2f} Tm{write(line)}")
             body = f"{format_rgb(column.colour)} rg BT {' '.join(operators)} ET"
             if node is None:
                 sheet.put(body)

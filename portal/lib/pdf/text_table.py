@@ -58,8 +58,8 @@ class TextTableBlock:
         table = LazyNode("Table")
         for number, row in enumerate(self.rows):
             line, is_header = LazyNode("TR", table), self.has_header and not number
-            for cell, right, own in zip(row, accumulate(widths), widths, strict=True):
-                cell.indent, cell.narrow = right - own, width + _GUTTER - right
+            for cell, right, cell_width in zip(row, accumulate(widths), widths, strict=True):
+                cell.indent, cell.narrow = right - cell_width, width + _GUTTER - right
                 cell.parent = LazyNode("TH", line, "Column") if is_header else LazyNode("TD", line)
                 cell.measure(width)
         self._counts = [max(cell.count for cell in row) for row in self.rows]
@@ -68,18 +68,18 @@ class TextTableBlock:
 
     def _share_width(self, total: float) -> list[float]:
         """Give each column room for its longest word if possible, and share the rest by text length."""
-        least, most, even = [], [], total / len(self.rows[0])
+        minimums, maximums, equal_share = [], [], total / len(self.rows[0])
         for column in zip(*self.rows, strict=True):
             words = (_measure(cell, word) for cell in column for word in split_unbreakable(cell.text))
             lines = (_measure(cell, line) for cell in column for line in cell.text.split("\n"))
-            most.append(max(lines) + 2 * _GUTTER)
-            unwrapped = min(most[-1], even / 2)  # A short column is not wrapped.
-            least.append(min(max(max(words, default=0.0) + 2 * _GUTTER, unwrapped), 2 * even))
-        if sum(least) >= total or sum(most) <= total:
-            base = least if sum(least) >= total else most
+            maximums.append(max(lines) + 2 * _GUTTER)
+            unwrapped = min(maximums[-1], equal_share / 2)  # A short column is not wrapped.
+            minimums.append(min(max(max(words, default=0.0) + 2 * _GUTTER, unwrapped), 2 * equal_share))
+        if sum(minimums) >= total or sum(maximums) <= total:
+            base = minimums if sum(minimums) >= total else maximums
             return [width * total / sum(base) for width in base]
-        share = (total - sum(least)) / (sum(most) - sum(least))
-        return [low + (high - low) * share for low, high in zip(least, most, strict=True)]
+        share = (total - sum(minimums)) / (sum(maximums) - sum(minimums))
+        return [low + (high - low) * share for low, high in zip(minimums, maximums, strict=True)]
 
     def _get_height(self, row: int, first: int, end: int) -> float:
         return (end - first) * self.rows[row][0].leading + _PAD * ((first == 0) + (end == self._counts[row]))

@@ -60,7 +60,7 @@ def _resolve_bracket_pairs(chars: list[dict[str, Any]], base: str) -> None:
     for start, end in _find_bracket_pairs([char["ch"] for char in chars]):
         inside = {_STRONG_DIRECTIONS.get(char["type"]) for char in chars[start + 1 : end]} - {None}
         if inside:
-            preceding = (_STRONG_DIRECTIONS.get(chars[at]["type"]) for at in range(start - 1, -1, -1))
+            preceding = (_STRONG_DIRECTIONS.get(chars[index]["type"]) for index in range(start - 1, -1, -1))
             direction = base if base in inside else next(filter(None, preceding), base)
             chars[start]["type"] = chars[end]["type"] = direction
 
@@ -69,13 +69,13 @@ def _find_bracket_pairs(text: list[str]) -> list[tuple[int, int]]:
     """Return the offsets of matching brackets, ordered by the opening one (UAX 9, BD16)."""
     pairs: list[tuple[int, int]] = []
     unclosed: list[int] = []
-    for at, char in enumerate(text):
+    for offset, char in enumerate(text):
         if char in _OPENING_BRACKETS.values():
-            unclosed.append(at)
+            unclosed.append(offset)
         elif char in _OPENING_BRACKETS:
             for depth in reversed(range(len(unclosed))):
                 if text[unclosed[depth]] == _OPENING_BRACKETS[char]:
-                    pairs.append((unclosed[depth], at))
+                    pairs.append((unclosed[depth], offset))
                     del unclosed[depth:]
                     break
     return sorted(pairs)
@@ -89,13 +89,13 @@ def split_visual_runs(text: str) -> list[tuple[str, bool]]:
 def find_visual_spans(text: str) -> list[tuple[int, int, bool]]:
     """Return the runs from left to right, each as (start, end, is left-to-right). UAX 9, rule L2."""
     pieces: list[_LevelRun] = []
-    for at, level in enumerate(_resolve_levels(text)):
+    for offset, level in enumerate(_resolve_levels(text)):
         if pieces and pieces[-1][0] == level:
-            pieces[-1] = (level, pieces[-1][1], at + 1)
+            pieces[-1] = (level, pieces[-1][1], offset + 1)
         else:
-            pieces.append((level, at, at + 1))
-    odd = [level for level, _, _ in pieces if level % 2]
-    for level in range(max(level for level, _, _ in pieces), min(odd, default=99) - 1, -1):
+            pieces.append((level, offset, offset + 1))
+    odd_levels = [level for level, _, _ in pieces if level % 2]
+    for level in range(max(level for level, _, _ in pieces), min(odd_levels, default=99) - 1, -1):
         pieces = _reverse_from_level(pieces, level)
     return [(start, end, level % 2 == 0) for level, start, end in pieces]
 

@@ -17,8 +17,8 @@ class MissingGlyphError(ValueError):
 
     def __init__(self, text: str, missing: str) -> None:
         self.text, self.missing = text, missing
-        shown = describe_cluster(missing)
-        super().__init__(f"No typeface here has the character {shown} of “{escape_for_message(text)}”.")
+        label = describe_cluster(missing)
+        super().__init__(f"No typeface here has the character {label} of “{escape_for_message(text)}”.")
 
 
 class UnprintableTextError(ValueError):

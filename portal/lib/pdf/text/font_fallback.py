@@ -101,12 +101,12 @@ class GlyphRun:
         object.__setattr__(self, "width", sum(map(_get_advance, self.glyphs)))
 
 
-def _layout_plain_glyphs(piece: str, used: FontFace) -> Iterator[Glyph]:
+def _layout_plain_glyphs(piece: str, face: FontFace) -> Iterator[Glyph]:
     """Yield the glyphs of unshaped characters, closing the gap within a double dash (――)."""
     for char, following in zip(piece, [*piece[1:], ""], strict=True):
-        glyph = used.get_plain_glyph(char)
+        glyph = face.get_plain_glyph(char)
         if char == following and char in _DASHES:
-            glyph = Glyph(glyph.gid, char, glyph.advance - used.get_side_bearings(glyph.gid))
+            glyph = Glyph(glyph.gid, char, glyph.advance - face.get_side_bearings(glyph.gid))
         yield glyph
 
 
@@ -130,9 +130,9 @@ class FontFamily:
 
     def __init__(self, style: FontStyle, language: str) -> None:
         self.style, self.language = style, language
-        first = [_LATIN[style], _JAPANESE[style]]
-        self._names = [*first, *_FALLBACK_FACES, _KOREAN, _CHINESE]
-        self._latin = load_face(first[0])
+        primary = [_LATIN[style], _JAPANESE[style]]
+        self._names = [*primary, *_FALLBACK_FACES, _KOREAN, _CHINESE]
+        self._latin = load_face(primary[0])
         self._plain: dict[str, tuple[FontFace, Glyph]] = {}
         self._advance = CharacterCache(lambda char: self.plain(char)[1].advance).__getitem__
         # Cached because each line is checked, measured and drawn, and headers repeat on every page.
@@ -147,10 +147,10 @@ class FontFamily:
     def _faces(self, char: str, *, latin: bool = False) -> Iterator[FontFace]:
         """Yield the faces to try for *char*, best first. *latin* means it is next to a Latin word."""
         names = self._names
-        wide = unicodedata.east_asian_width(char)
+        width_class = unicodedata.east_asian_width(char)
         if self._has_ambiguous_width(char) and not latin:
             names = [names[1], names[0], *names[2:]]
-        elif self.language in {"zh", "ko"} and wide in "WF" and unicodedata.category(char) == "Lo":
+        elif self.language in {"zh", "ko"} and width_class in "WF" and unicodedata.category(char) == "Lo":
             # Prefer the Chinese or Korean form of a character that is shared with Japanese.
             preferred = _CHINESE if self.language == "zh" else _KOREAN
             names = [preferred, *(name for name in names if name != preferred)]
@@ -231,28 +231,28 @@ class FontFamily:
     def shaped(self, text: str, rightward: bool) -> Iterator[GlyphRun]:
         """Shape *text*, which has a single direction, and yield its runs from left to right."""
         pieces = list(self._pieces(text))
-        for piece, used in pieces if rightward else reversed(pieces):
-            if self._kerns(used) or self._has_shaped_char(piece):
-                selected = self._find_variant_glyph(piece, used)
-                glyphs = selected if selected is not None else used.shape(piece, rightward=rightward)
+        for piece, face in pieces if rightward else reversed(pieces):
+            if self._kerns(face) or self._has_shaped_char(piece):
+                variant = self._find_variant_glyph(piece, face)
+                glyphs = variant if variant is not None else face.shape(piece, rightward=rightward)
                 if any(glyph.gid == 0 for glyph in glyphs):
                     raise MissingGlyphError(text, piece)
-                yield GlyphRun(used, tuple(glyphs))
+                yield GlyphRun(face, tuple(glyphs))
             else:
-                yield GlyphRun(used, tuple(_layout_plain_glyphs(piece, used)))
+                yield GlyphRun(face, tuple(_layout_plain_glyphs(piece, face)))
 
     def _has_shaped_char(self, piece: str) -> bool:
         return any(map(needs_shaping, set(piece).difference(self._plain)))
 
-    def _kerns(self, used: FontFace) -> bool:
-        return self._kerned and used is self._latin
+    def _kerns(self, face: FontFace) -> bool:
+        return self._kerned and face is self._latin
 
-    def _find_variant_glyph(self, piece: str, used: FontFace) -> list[Glyph] | None:
+    def _find_variant_glyph(self, piece: str, face: FontFace) -> list[Glyph] | None:
         """Return the glyph for a character with a variation selector (辻 U+E0100), otherwise None."""
         if len(piece) != 2 or ord(piece[1]) not in SELECTORS:
             return None
-        gid = used.sequences[ord(piece[0]), ord(piece[1])]
-        return [Glyph(gid, piece, used.advances[gid])]
+        gid = face.sequences[ord(piece[0]), ord(piece[1])]
+        return [Glyph(gid, piece, face.advances[gid])]
 
     def _pieces(self, text: str) -> Iterator[tuple[str, FontFace]]:
         """Split *text* into pieces of one face each."""
@@ -263,21 +263,21 @@ class FontFamily:
 
     def _group_clusters(self, text: str) -> Iterator[tuple[str, FontFace]]:
         """Group consecutive clusters by face. A character with a variation selector stays separate."""
-        joined, used = "", None
+        joined, last_face = "", None
         parts = split_clusters(text)
         for before, cluster, after in zip(["", *parts], parts, [*parts[1:], ""], strict=False):
             if cluster in self._plain:
-                chosen = self._plain[cluster][0]
+                face = self._plain[cluster][0]
             else:
-                chosen = self._choose_face(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
-            alone = len(cluster) == 2 and ord(cluster[1]) in SELECTORS
-            if joined and (chosen is not used or alone or ord(joined[-1]) in SELECTORS):
-                assert used is not None
-                yield joined, used
+                face = self._choose_face(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
+            is_variant = len(cluster) == 2 and ord(cluster[1]) in SELECTORS
+            if joined and (face is not last_face or is_variant or ord(joined[-1]) in SELECTORS):
+                assert last_face is not None
+                yield joined, last_face
                 joined = ""
-            joined, used = joined + cluster, chosen
-        if joined and used is not None:
-            yield joined, used
+            joined, last_face = joined + cluster, face
+        if joined and last_face is not None:
+            yield joined, last_face
 
     def _choose_face(self, cluster: str, *, latin: bool) -> FontFace:
         """Return the first face that covers the whole cluster, so a letter and its marks share a face."""
@@ -363,18 +363,18 @@ class FontFamilyV2(FontFamily):
 
     def _group_clusters(self, text: str) -> Iterator[tuple[str, FontFace]]:
         name_faces = choose_ideograph_faces(text, self._ideograph_names)
-        parts, at = split_clusters(text), 0
-        chosen: list[tuple[FontFace, int | None, str]] = []
+        parts, offset = split_clusters(text), 0
+        entries: list[tuple[FontFace, int | None, str]] = []
         for before, cluster, after in zip(["", *parts], parts, [*parts[1:], ""], strict=False):
-            if len(cluster) == 1 and at in name_faces:
-                face = name_faces[at]
+            if len(cluster) == 1 and offset in name_faces:
+                face = name_faces[offset]
             elif cluster in self._plain:
                 face = self._plain[cluster][0]
             else:
                 face = self._choose_face(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
-            chosen.append((face, at if _is_variation_sequence(cluster) else None, cluster))
-            at += len(cluster)
-        for (face, _), group in groupby(chosen, key=lambda entry: entry[:2]):
+            entries.append((face, offset if _is_variation_sequence(cluster) else None, cluster))
+            offset += len(cluster)
+        for (face, _), group in groupby(entries, key=lambda entry: entry[:2]):
             yield "".join(cluster for *_, cluster in group), face
 
     def _choose_face(self, cluster: str, *, latin: bool) -> FontFace:

@@ -38,7 +38,7 @@ class Glyph:
     dy: int = 0
 
     def widen(self, more: int) -> Glyph:
-        """Return this glyph with a longer advance."""
+        """Return this glyph with its advance increased by *more*."""
         return Glyph(self.gid, self.text, self.advance + more, self.dx, self.dy)
 
 
@@ -105,24 +105,24 @@ class FontFace:
             self.outlines.reference_table(tag).data for tag in ("head", "hhea", "OS/2", "post")
         )
 
-        def thousandths(table: bytes, at: int) -> int:
-            return round(int.from_bytes(table[at : at + 2], signed=True) * self._scale)
+        def thousandths(table: bytes, offset: int) -> int:
+            return round(int.from_bytes(table[offset : offset + 2], signed=True) * self._scale)
 
-        left, low, right, high = (thousandths(head, at) for at in (36, 38, 40, 42))
+        left, bottom, right, top = (thousandths(head, offset) for offset in (36, 38, 40, 42))
         angle, fixed = struct.unpack_from(">4xi4xI", post)
         return FontMetrics(
             ascent=thousandths(hhea, 4),
             descent=thousandths(hhea, 6),
             cap_height=thousandths(os2, 88) or thousandths(hhea, 4),  # Older OS/2 tables have no cap height.
-            bbox=(left, low, right, high),
+            bbox=(left, bottom, right, top),
             italic=angle / 65536,
             fixed=bool(fixed),
         )
 
     def get_side_bearings(self, gid: int) -> int:
         """Return the sum of a glyph's left and right side bearings, in thousandths of the font size."""
-        drawn = self._shaper.get_glyph_extents(gid)
-        return self.advances[gid] - round(abs(drawn.width) * self._scale) if drawn else 0
+        extents = self._shaper.get_glyph_extents(gid)
+        return self.advances[gid] - round(abs(extents.width) * self._scale) if extents else 0
 
     def shape(self, text: str, *, rightward: bool = True) -> list[Glyph]:
         """Shape *text* with HarfBuzz and return its glyphs in visual order, with kerning and marks.
@@ -178,8 +178,8 @@ class FontFace:
 @cache
 def load_font_catalogue() -> dict[str, dict[str, str]]:
     """Return the entries of ``faces/FACES.toml`` by name."""
-    listed = tomllib.loads((FONTS_DIR / "FACES.toml").read_text(encoding="utf-8"))["face"]
-    return {entry["name"]: entry for entry in listed}
+    entries = tomllib.loads((FONTS_DIR / "FACES.toml").read_text(encoding="utf-8"))["face"]
+    return {entry["name"]: entry for entry in entries}
 
 
 @cache

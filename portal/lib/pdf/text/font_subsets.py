@@ -38,14 +38,17 @@ _get_text = attrgetter("text")
 
 
 class PdfStream(pdfdoc.PDFStream):
-    """A stream with a newline before ``endstream``, as PDF/A requires (ISO 19005-3, 6.1.7.1)."""
+    """A stream with a newline before ``endstream``, as PDF/A requires (ISO 19005-3, 6.1.7.1).
+
+    If *packed* is true, the content is compressed.
+    """
 
     def __init__(self, entries: dict[str, Any], content: bytes, *, packed: bool = True) -> None:
         super().__init__(PDFDictionary(entries), content, [pdfdoc.PDFZCompress] if packed else [])
 
     def format(self, document: Any) -> bytes:
-        whole: bytes = super().format(document)
-        return whole.removesuffix(b"endstream\n") + b"\nendstream\n"
+        formatted: bytes = super().format(document)
+        return formatted.removesuffix(b"endstream\n") + b"\nendstream\n"
 
 
 class _FontUsage:
@@ -90,15 +93,15 @@ class DocumentFonts:
         return " ".join([self._shown(run, size, extra) for run in runs])
 
     def _show(self, run: GlyphRun, size: float, extra: float) -> str:
-        used = self._get_usage(run.face)
-        operators = [f"/{used.name} {size:g} Tf"]
+        usage = self._get_usage(run.face)
+        operators = [f"/{usage.name} {size:g} Tf"]
         if self._version is Typesetter.V1:
             # Without a separator, two adjustments in a row merge into one number and displace the rest of
             # the line. Released letters have that defect, and must be reproduced with it.
-            return " ".join([*operators, *_build_tj_arrays(used, run.glyphs, size, extra, separator="")])
+            return " ".join([*operators, *_build_tj_arrays(usage, run.glyphs, size, extra, separator="")])
         is_simple = all(map(_get_text, run.glyphs))
         for glyphs, actual_text in [(run.glyphs, "")] if is_simple else _split_compound_clusters(run.glyphs):
-            arrays = _build_tj_arrays(used, glyphs, size, extra, separator=" ")
+            arrays = _build_tj_arrays(usage, glyphs, size, extra, separator=" ")
             if actual_text:
                 encoded = actual_text.encode("utf-16-be").hex().upper()
                 arrays = [f"/Span <</ActualText <FEFF{encoded}>>> BDC", *arrays, "EMC"]
@@ -119,21 +122,21 @@ class DocumentFonts:
         return self._pens[style, size]
 
     def _build_text_writer(self, style: FontFamily, size: float) -> Callable[[str], str]:
-        def learn(char: str) -> tuple[_FontUsage, str, str]:
+        def encode_char(char: str) -> tuple[_FontUsage, str, str]:
             """Return the character's font, its code, and its code preceded by a font switch."""
             face, glyph = style.plain(char)
-            used = self._get_usage(face)
-            code = used.code(glyph)
-            return used, code, f"> Tj /{used.name} {size:g} Tf <{code}"
+            usage = self._get_usage(face)
+            code = usage.code(glyph)
+            return usage, code, f"> Tj /{usage.name} {size:g} Tf <{code}"
 
-        lookup = CharacterCache(learn).__getitem__
+        lookup = CharacterCache(encode_char).__getitem__
 
         def write(text: str) -> str:
             out, last = "", None
             try:
-                for used, code, with_font_switch in map(lookup, text):
-                    out += code if used is last else with_font_switch
-                    last = used
+                for usage, code, with_font_switch in map(lookup, text):
+                    out += code if usage is last else with_font_switch
+                    last = usage
             except NeedsShapingError:
                 return f" {self.show(style.runs(text), size)}"
             return f"{out}> Tj".removeprefix("> Tj")  # There is no string to close before the first font.
@@ -143,8 +146,8 @@ class DocumentFonts:
     def embed(self, document: Any) -> None:
         """Write the subset fonts to the ReportLab document, in order of first use."""
         fonts = document.idToObject["BasicFonts"].dict
-        for used in self._used.values():
-            fonts[used.name] = document.Reference(_build_font_dictionary(document, used))
+        for usage in self._used.values():
+            fonts[usage.name] = document.Reference(_build_font_dictionary(document, usage))
 
 
 def _split_compound_clusters(glyphs: Sequence[Glyph]) -> Iterator[tuple[Sequence[Glyph], str]]:
@@ -153,8 +156,8 @@ def _split_compound_clusters(glyphs: Sequence[Glyph]) -> Iterator[tuple[Sequence
     A cluster needs one if several of its glyphs advance, as in कि. Readers would otherwise extract a space
     for each glyph that has no text of its own.
     """
-    starts = [at for at, glyph in enumerate(glyphs) if glyph.text]
-    done = 0
+    starts = [index for index, glyph in enumerate(glyphs) if glyph.text]
+    position = 0
     for start, end in pairwise([*starts, len(glyphs)]):
         text = glyphs[start].text
         if (
@@ -162,20 +165,20 @@ def _split_compound_clusters(glyphs: Sequence[Glyph]) -> Iterator[tuple[Sequence
             and any(g.advance for g in glyphs[start + 1 : end])
             and not has_right_to_left(text)
         ):
-            yield glyphs[done:start], ""
+            yield glyphs[position:start], ""
             yield glyphs[start:end], text
-            done = end
-    yield glyphs[done:], ""
+            position = end
+    yield glyphs[position:], ""
 
 
 def _build_tj_arrays(
-    used: _FontUsage, glyphs: Sequence[Glyph], size: float, extra: float, *, separator: str
+    usage: _FontUsage, glyphs: Sequence[Glyph], size: float, extra: float, *, separator: str
 ) -> list[str]:
     """Return the TJ arrays for a run, with a text rise (Ts) around glyphs that are off the baseline."""
     out: list[str] = []
     items: list[str] = []
     codes = ""
-    natural, known = used.face.advances, used.codes.get
+    advances, get_code = usage.face.advances, usage.codes.get
 
     def flush() -> None:
         nonlocal items, codes
@@ -191,14 +194,14 @@ def _build_tj_arrays(
             flush()
             out.append(f"{glyph.dy * size / 1000:.2f} Ts")
         before = glyph.dx
-        after = glyph.advance - glyph.dx - natural[glyph.gid]
+        after = glyph.advance - glyph.dx - advances[glyph.gid]
         if extra and glyph.text and glyph.advance >= 900:
             after += round(extra)
         if before:
             items += [f"<{codes}>"] if codes else []
             codes = ""
             items.append(f"{separator}{-before}")
-        codes += known((glyph.gid, glyph.text)) or used.code(glyph)
+        codes += get_code((glyph.gid, glyph.text)) or usage.code(glyph)
         if after:
             items.append(f"<{codes}>{-after}")
             codes = ""
@@ -209,10 +212,10 @@ def _build_tj_arrays(
     return out
 
 
-def _build_font_dictionary(document: Any, used: _FontUsage) -> PDFDictionary:
+def _build_font_dictionary(document: Any, usage: _FontUsage) -> PDFDictionary:
     """Build the Type 0 font dictionary, with its descendant font, descriptor and subset."""
-    face, metrics = used.face, used.face.metrics
-    data, new_gids = _subset_font(face, {gid for gid, _ in used.codes})
+    face, metrics = usage.face, usage.face.metrics
+    data, new_gids = _subset_font(face, {gid for gid, _ in usage.codes})
     tag = "".join(chr(65 + byte % 26) for byte in hashlib.sha256(data).digest()[:6])
     base = PDFName(f"{tag}+{face.postscript}")
     # Flag 4 (symbolic) marks a font without a standard Latin encoding.
@@ -232,7 +235,7 @@ def _build_font_dictionary(document: Any, used: _FontUsage) -> PDFDictionary:
     )
     glyph_of_code = bytearray(2)
     widths = []
-    for gid, _ in used.codes:  # In code order, starting at 1.
+    for gid, _ in usage.codes:  # In code order, starting at 1.
         glyph_of_code += new_gids[gid].to_bytes(2, "big")
         widths.append(face.advances[gid])
     system = {"Registry": PDFString("Adobe"), "Ordering": PDFString("Identity"), "Supplement": 0}
@@ -255,14 +258,14 @@ def _build_font_dictionary(document: Any, used: _FontUsage) -> PDFDictionary:
             "BaseFont": base,
             "Encoding": PDFName("Identity-H"),
             "DescendantFonts": PDFArray([document.Reference(descendant)]),
-            "ToUnicode": document.Reference(PdfStream({}, _build_to_unicode_cmap(used))),
+            "ToUnicode": document.Reference(PdfStream({}, _build_to_unicode_cmap(usage))),
         }
     )
 
 
 def _format_integers(numbers: Sequence[int]) -> bytes:
     """Format an array as `PDFArray` does, without its slow conversion of each element."""
-    lines = [" ".join(map(str, numbers[at : at + 10])) for at in range(0, len(numbers), 10)]
+    lines = [" ".join(map(str, numbers[start : start + 10])) for start in range(0, len(numbers), 10)]
     return ("[ " + " \n  ".join(lines) + " ]").encode("ascii")
 
 
@@ -276,13 +279,13 @@ def _subset_font(face: FontFace, gids: set[int]) -> tuple[bytes, dict[int, int]]
     return bytes(plan.execute().blob.data), dict(plan.old_to_new_glyph_mapping)
 
 
-def _build_to_unicode_cmap(used: _FontUsage) -> bytes:
+def _build_to_unicode_cmap(usage: _FontUsage) -> bytes:
     """Build the ToUnicode CMap (ISO 32000-1, 9.10.3).
 
     PDF/A requires an entry for every code used, so a glyph with no text of its own, such as a dot over an
     Arabic letter, maps to the empty string.
     """
-    mappings = [(code, text) for (_, text), code in used.codes.items()]
+    mappings = [(code, text) for (_, text), code in usage.codes.items()]
     out = [
         "/CIDInit /ProcSet findresource begin 12 dict begin begincmap",
         "/CIDSystemInfo << /Registry (Adobe) /Ordering (UCS) /Supplement 0 >> def",

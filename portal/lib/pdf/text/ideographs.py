@@ -26,7 +26,7 @@ def choose_ideograph_faces(text: str, names: Sequence[str]) -> dict[int, FontFac
 
     Offsets are left out if that is the first face, or if no face covers the name.
     """
-    chosen: dict[int, FontFace] = {}
+    faces: dict[int, FontFace] = {}
     for name in _NAME.finditer(text):
         ideographs = {match.start(): ord(match[0]) for match in _IDEOGRAPH.finditer(text, *name.span())}
         if not ideographs:
@@ -34,6 +34,6 @@ def choose_ideograph_faces(text: str, names: Sequence[str]) -> dict[int, FontFac
         for face in map(load_face, names):
             if all(code in face.gids for code in ideographs.values()):
                 if face.name != names[0]:
-                    chosen |= dict.fromkeys(ideographs, face)
+                    faces |= dict.fromkeys(ideographs, face)
                 break
-    return chosen
+    return faces

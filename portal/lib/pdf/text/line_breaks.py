@@ -107,37 +107,37 @@ def fill_lines(
 
     This supports text in several styles, where a character's width depends on its position.
     """
-    out: list[str] = []
-    line, used, at = "", 0.0, 0
+    lines: list[str] = []
+    line, line_width, offset = "", 0.0, 0
     available = width if first is None else first
     for atom in parts:
         rest, word = atom, atom.rstrip(" \n\u3000")
-        word_width = measure(at, at + len(word))
-        at += len(atom)
-        if line and used + word_width > available:
-            out.append(line)
-            line, used, available = "", 0.0, width
+        word_width = measure(offset, offset + len(word))
+        offset += len(atom)
+        if line and line_width + word_width > available:
+            lines.append(line)
+            line, line_width, available = "", 0.0, width
         if word_width > available:
-            *full, rest = _force_break(atom, at - len(atom), measure, available, width)
-            out += full
-            available = width if full else available
+            *full_lines, rest = _force_break(atom, offset - len(atom), measure, available, width)
+            lines += full_lines
+            available = width if full_lines else available
             word = rest.rstrip(" \n\u3000")
-            word_width = measure(at - len(rest), at - len(rest) + len(word))
+            word_width = measure(offset - len(rest), offset - len(rest) + len(word))
         line += rest
-        used += word_width
+        line_width += word_width
         if len(word) < len(rest):
-            used += measure(at - len(rest) + len(word), at - len(rest) + len(rest.rstrip("\n")))
+            line_width += measure(offset - len(rest) + len(word), offset - len(rest) + len(rest.rstrip("\n")))
         if rest.endswith("\n"):
-            out.append(line)
-            line, used, available = "", 0.0, width
-    if line or not out:
-        out.append(line)
-    return out
+            lines.append(line)
+            line, line_width, available = "", 0.0, width
+    if line or not lines:
+        lines.append(line)
+    return lines
 
 
 @lru_cache(256)
 def break_lines_cached(text: str, style: FontFamily, room: float) -> tuple[str, ...]:
-    """Run `break_lines` on text in one style, with the width in thousandths of the font size.
+    """Run `break_lines` on text in one style, with the width *room* in thousandths of the font size.
 
     Results are cached: a paragraph is laid out more than once, and a running header is on every page.
     """
@@ -149,27 +149,27 @@ def wrap_to_width(text: str, style: FontFamily, size: float, width: float) -> li
 
     Raises `MissingGlyphError` or `UnprintableTextError`, naming the unbroken line.
     """
-    for whole in text.split("\n"):
-        style.width(whole)
+    for paragraph in text.split("\n"):
+        style.width(paragraph)
     return [line.rstrip(" \u3000\n") for line in break_lines_cached(text, style, width * 1000 / size)]
 
 
 def _force_break(
-    atom: str, at: int, measure: Callable[[int, int], float], first: float, width: float
+    atom: str, offset: int, measure: Callable[[int, int], float], first_width: float, width: float
 ) -> list[str]:
     """Force breaks in a piece that is longer than a line. This is the only exception to the rules."""
     pieces: list[str] = []
-    piece, used, hanging, available = "", 0.0, 0.0, first
+    piece, piece_width, hanging, available = "", 0.0, 0.0, first_width
     for cluster in split_clusters(atom):
-        cluster_width = 0.0 if cluster == "\n" else measure(at, at + len(cluster))
-        at += len(cluster)
+        cluster_width = 0.0 if cluster == "\n" else measure(offset, offset + len(cluster))
+        offset += len(cluster)
         if cluster in SPACES or cluster == "\n":
             piece += cluster
             hanging += cluster_width
             continue
-        if piece and used + hanging + cluster_width > available:
+        if piece and piece_width + hanging + cluster_width > available:
             pieces.append(piece)
-            piece, used, hanging, available = "", 0.0, 0.0, width
+            piece, piece_width, hanging, available = "", 0.0, 0.0, width
         piece += cluster
-        used, hanging = used + hanging + cluster_width, 0.0
+        piece_width, hanging = piece_width + hanging + cluster_width, 0.0
     return [*pieces, piece]

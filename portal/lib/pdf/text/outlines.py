@@ -24,8 +24,8 @@ class _PdfPathPen(BasePen):  # type: ignore[misc]  # fontTools has no types
     def _lineTo(self, point: Any) -> None:  # noqa: N802
         self.codes.append(f"{point[0]:.2f} {point[1]:.2f} l")
 
-    def _curveToOne(self, one: Any, two: Any, three: Any) -> None:  # noqa: N802
-        numbers = " ".join(f"{value:.2f}" for point in (one, two, three) for value in point)
+    def _curveToOne(self, control1: Any, control2: Any, end: Any) -> None:  # noqa: N802
+        numbers = " ".join(f"{value:.2f}" for point in (control1, control2, end) for value in point)
         self.codes.append(f"{numbers} c")
 
     def _closePath(self) -> None:  # noqa: N802

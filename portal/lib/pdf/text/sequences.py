@@ -2,6 +2,7 @@
 
 They follow Unicode's grapheme clusters (UAX 29) and emoji sequences (UTS 51) for the scripts that have a font
 here. The ranges are spelled out so that they do not change with Python's version of Unicode.
+`portal.lib.pdf.text.typesetter` explains the typesetter versions.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Select the version of the typesetter: the fonts, shaping rules and text operators that a PDF is made with.
 
 Verification renders a document again and compares bytes, so a released layout stays with the version it was
-released with, defects included. Its renderer says so with `use_typesetter`. All other code, including input
-validation, gets the newest version.
+released with, defects included. Its renderer selects it with `use_typesetter`. All other code, including
+input validation, gets the newest version.
 """
 
 from __future__ import annotations
