@@ -54,8 +54,8 @@ def decode_text(data: bytes, encoding: str = "") -> DecodedText:
     for bom, name in _BYTE_ORDER_MARKS:
         if data.startswith(bom):
             return DecodedText(_decode_strictly(data[len(bom) :], name), name)
-    if wide := _detect_utf16_without_bom(data):
-        return DecodedText(_decode_strictly(data, wide), wide)
+    if utf16 := _detect_utf16_without_bom(data):
+        return DecodedText(_decode_strictly(data, utf16), utf16)
     # ISO-2022-JP comes first because all its bytes are ASCII, so it would pass as UTF-8.
     for name in ("iso2022_jp", "iso2022_jp_ext", "utf-8") if b"\x1b" in data else ("utf-8",):
         if (text := _try_decode(data, name)) is not None:
@@ -213,7 +213,7 @@ def _decode_legacy(data: bytes) -> DecodedText:
     sample = b" ".join(words)[:_SAMPLE_BYTES] + b" "
     (cost, reading, best), *others = _rank_readings(sample)
     if len(sample) > 40 and cost > _MAX_BITS_PER_BYTE * len(sample):
-        name = _ask_detector(data[:100_000])
+        name = _run_detector(data[:100_000])
         if name not in _CODECS or _try_decode(data, name) is None:
             name = best.encoding
         return _with_notice(_decode_strictly(data, name), name)
@@ -263,7 +263,7 @@ def _rank_readings(sample: bytes) -> list[tuple[float, str, _Candidate]]:
     """Return the cost and text of *sample* in each candidate encoding, best first."""
     from portal.lib.spreadsheets.plausibility import score_text  # Slow to import, and most files are UTF-8.
 
-    suggested = _ask_detector(sample, sorted({candidate.encoding for candidate in _CANDIDATES}))
+    suggested = _run_detector(sample, sorted({candidate.encoding for candidate in _CANDIDATES}))
     suggestion = sample.decode(suggested, "replace") if suggested else None
     readings = []
     for candidate in _CANDIDATES:
@@ -275,7 +275,7 @@ def _rank_readings(sample: bytes) -> list[tuple[float, str, _Candidate]]:
     return sorted(readings, key=lambda reading: reading[0])
 
 
-def _ask_detector(data: bytes, encodings: list[str] | None = None) -> str:
+def _run_detector(data: bytes, encodings: list[str] | None = None) -> str:
     """Return charset-normalizer's choice, or an empty string if it recognizes no language."""
     from charset_normalizer import from_bytes
 

@@ -49,10 +49,10 @@ def detect_separator(text: str) -> tuple[str, tuple[Notice, ...]]:
 
 
 def _sample_lines(text: str) -> list[str]:
-    start = text[:_SAMPLE_CHARS]
+    sample = text[:_SAMPLE_CHARS]
     # A quoted stretch with tabs and line breaks is more likely two stray quotes than one cell.
-    start = _QUOTED_CELL.sub(lambda m: m[0] if "\t" in m[0] and "\n" in m[0] else _PLACEHOLDER, start)
-    lines = [line[:2_000] for line in re.split(r"[\r\n]+", start) if line.strip()]
+    sample = _QUOTED_CELL.sub(lambda m: m[0] if "\t" in m[0] and "\n" in m[0] else _PLACEHOLDER, sample)
+    lines = [line[:2_000] for line in re.split(r"[\r\n]+", sample) if line.strip()]
     if len(text) > _SAMPLE_CHARS and len(lines) > 10:
         del lines[-1]  # Cut short.
     return lines[:_SAMPLE_LINES] or [""]
@@ -74,11 +74,11 @@ def _measure_agreement(lines: Sequence[str], separator: str) -> tuple[int, bool,
     """Rank a separator by the lines that agree on its count. Ties go to the one least like punctuation."""
     rows = [line for line in lines if separator in line]
     counts = Counter(line.count(separator) for line in rows)
-    number, times = counts.most_common(1)[0] if counts else (0, 0)
+    usual_count, agreeing = counts.most_common(1)[0] if counts else (0, 0)
     if separator == "\t":  # Cells rarely contain tabs, so rows of different lengths count too.
-        times = sum("\t" in line.strip(" ") for line in lines)
-    plain = sum(re.sub(r"[,;] |\d,\d{1,3}(?![\d,])", "", line).count(separator) for line in rows)
-    return times, separator == "\t", plain, number
+        agreeing = sum("\t" in line.strip(" ") for line in lines)
+    unlike_prose = sum(re.sub(r"[,;] |\d,\d{1,3}(?![\d,])", "", line).count(separator) for line in rows)
+    return agreeing, separator == "\t", unlike_prose, usual_count
 
 
 def _count_unlike_punctuation(line: str, separator: str) -> int:

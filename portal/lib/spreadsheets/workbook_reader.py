@@ -141,13 +141,13 @@ def _decode_table(output: bytes) -> Table:
         banners=frozenset(trailer["banners"]),
         links={(line, column): target for line, column, target in trailer["links"]},
     )
-    tops = trailer["summaries"] | {header["sheet"]: grid.rows(0, SUMMARY_ROWS)}
+    top_rows = trailer["summaries"] | {header["sheet"]: grid.rows(0, SUMMARY_ROWS)}
     return Table(
         grid,
         ReadOptions(header["kind"], "", header["sheet"]),
         tuple(header["sheets"]),
         tuple(
-            SheetSummary(name, tuple(map(tuple, tops.get(name, ()))), active=name == header["active"])
+            SheetSummary(name, tuple(map(tuple, top_rows.get(name, ()))), active=name == header["active"])
             for name in header["sheets"]
         ),
         tuple(_build_notice(code, rows) for code, rows in trailer["findings"].items()),

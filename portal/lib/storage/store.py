@@ -142,10 +142,12 @@ class FileStore:
         return len(orphans)
 
     @staticmethod
-    def _iter_older(place: StorageBackend, than: datetime) -> Iterator[str]:
+    def _iter_older(backend: StorageBackend, cutoff: datetime) -> Iterator[str]:
         """Yield the names of older files, including partial writes but not quarantined files."""
         return (
-            item.name for item in place.names() if item.since < than and _NAME_OR_PARTIAL.fullmatch(item.name)
+            item.name
+            for item in backend.names()
+            if item.since < cutoff and _NAME_OR_PARTIAL.fullmatch(item.name)
         )
 
 

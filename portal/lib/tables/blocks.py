@@ -18,7 +18,7 @@ from portal.lib.tables.mapping import SAMPLE_SIZE, map_columns, sample_values
 MAX_LAYOUTS: Final = 30
 """Maximum number of different headers in one sheet."""
 _MAX_HEADING_REPEATS: Final = 200
-_MAX_ROWS_WEIGHED: Final = 2_000
+_MAX_ROWS_CHECKED: Final = 2_000
 """Limits the time spent on a file in which many different rows contain a heading."""
 
 
@@ -44,18 +44,18 @@ def find_sheet_starts(grid: Grid) -> list[int]:
 def find_later_headers(matcher: HeadingMatcher, grid: Grid, header: int) -> list[int]:
     """Return the indexes of the rows below *header* that repeat it or start another table."""
     headings = get_row(grid, header)
-    # In a single column, a title that equals the heading cannot be told from a repeated header.
+    # In a single column, a title that equals the heading looks the same as a repeated header.
     verdicts = {headings: count_texts(headings) > 1}
-    found = []
+    headers = []
     for index in sorted(_find_candidates(matcher, grid, header)):
         row = get_row(grid, index)
-        if row not in verdicts and len(verdicts) < _MAX_ROWS_WEIGHED:
+        if row not in verdicts and len(verdicts) < _MAX_ROWS_CHECKED:
             evidence = weigh_row(matcher, index, row)
             is_mostly_known = evidence.clear > 1 and evidence.known >= evidence.width / 3
             verdicts[row] = is_mostly_known and bool(evidence.required) and not evidence.values
         if verdicts.get(row):
-            found.append(index)
-    return found
+            headers.append(index)
+    return headers
 
 
 def _find_candidates(matcher: HeadingMatcher, grid: Grid, header: int) -> set[int]:
@@ -68,13 +68,13 @@ def _find_candidates(matcher: HeadingMatcher, grid: Grid, header: int) -> set[in
     }
     candidates: set[int] = set()
     for column in grid.columns:
-        own = {column[header]} if header >= 0 and column[header].strip() else set()
+        heading = {column[header]} if header >= 0 and column[header].strip() else set()
         cells = column[header + 1 :]
-        words = (synonyms | own).intersection(cells)
+        words = (synonyms | heading).intersection(cells)
         if words:
             # A word that fills its column is a value, even if it could be a heading.
             counts = Counter(filter(words.__contains__, cells))
-            words = {word for word in words if word in own or counts[word] <= _MAX_HEADING_REPEATS}
+            words = {word for word in words if word in heading or counts[word] <= _MAX_HEADING_REPEATS}
             candidates.update(compress(count(header + 1), map(words.__contains__, cells)))
     return candidates
 

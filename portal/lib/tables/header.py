@@ -109,11 +109,11 @@ def _is_translation(matcher: HeadingMatcher, upper: Sequence[str], lower: Sequen
     for above, below in zip(upper, lower, strict=True):
         if not above or above == below or (above.isascii() and not below):
             continue
-        first, second = ({match.key for match in matcher.match(text)} for text in (above, below))
-        is_required = bool(first & matcher.required_keys) and _names_required_field(matcher, below)
+        upper_keys, lower_keys = ({match.key for match in matcher.match(text)} for text in (above, below))
+        is_required = bool(upper_keys & matcher.required_keys) and _names_required_field(matcher, below)
         changes_script = above.isascii() != below.isascii()
-        is_value = any((accepts := matcher.fields[key].accepts) and accepts(below) for key in first)
-        if not (is_required or first & second or (below and changes_script and not is_value)):
+        is_value = any((accepts := matcher.fields[key].accepts) and accepts(below) for key in upper_keys)
+        if not (is_required or upper_keys & lower_keys or (below and changes_script and not is_value)):
             return False
         names_required |= is_required
         evidence += 1 + changes_script
@@ -137,7 +137,7 @@ def _is_plausible(matcher: HeadingMatcher, evidence: HeaderEvidence, rows: Rows)
         return False
     others = [*rows[:index], *rows[index + 1 :]]
     typical_values = sum(
-        any(_shape(other[position]) == _shape(row[position]) for other in others)
+        any(_mask_digits(other[position]) == _mask_digits(row[position]) for other in others)
         for position in evidence.values
     )
     if typical_values and (typical_values >= evidence.known or evidence.required < 2):
@@ -228,5 +228,5 @@ def _is_value(text: str) -> bool:
     return len(text) < 500 and bool(_VALUE.fullmatch(text.strip()) or _EMAIL.search(text))
 
 
-def _shape(text: str) -> str:
+def _mask_digits(text: str) -> str:
     return re.sub(r"\d", "0", text.strip()[:40])

@@ -104,8 +104,8 @@ class HeadingMatcher:
     def _match_whole(self, heading: str) -> list[HeadingMatch]:
         if matches := self._synonyms.get(_lookup_key(heading)):
             return matches
-        normal = _NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading))
-        bare = _REQUIRED_MARK.sub("", _BRACKETS.sub("", normal).lstrip("※"))
+        normalized = _NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading))
+        bare = _REQUIRED_MARK.sub("", _BRACKETS.sub("", normalized).lstrip("※"))
         for text in (bare, *re.split(r"[/|\n]", bare)):
             if matches := self._synonyms.get(normalize_header(text)):
                 return [HeadingMatch(max(m.exactness, Exactness.annotated), m.rank, m.key) for m in matches]
@@ -127,8 +127,8 @@ def _lookup_key(heading: str) -> str:
 
 def _iter_endings(heading: str) -> Iterator[str]:
     """Yield the normalized endings of a heading, longest first: whole words, or characters in Japanese."""
-    normal = _BRACKETS.sub("", _NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading)))
-    words = re.findall(r"[a-z0-9]+|[^\W_]", _CAMEL_CASE.sub(" ", normal).casefold())
+    normalized = _BRACKETS.sub("", _NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading)))
+    words = re.findall(r"[a-z0-9]+|[^\W_]", _CAMEL_CASE.sub(" ", normalized).casefold())
     for start in range(1, len(words)):
         if len(ending := "".join(words[start:])) > 2:
             yield ending

@@ -204,7 +204,7 @@ class _Mapper:
     def _guessable_fields(self, position: int) -> list[TableField]:
         values = self.samples[position]
         # If none of these fits, the ratio cannot be reached.
-        first = dict.fromkeys(values[: min(40, int(len(values) * (1 - MIN_GUESS_RATIO)) + 2)])
+        first_values = dict.fromkeys(values[: min(40, int(len(values) * (1 - MIN_GUESS_RATIO)) + 2)])
         return [
             field
             for field in self.matcher.schema.fields
@@ -212,7 +212,7 @@ class _Mapper:
             and field.accepts
             and field.key not in self.matcher.required_keys
             and field.key not in self.fields
-            and any(map(field.accepts, first))
+            and any(map(field.accepts, first_values))
             and self._ratio(position, field) >= MIN_GUESS_RATIO
         ]
 

@@ -176,10 +176,10 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     )
 
 
-def _open(source: bytes | str, how: ReadOptions, max_rows: int) -> Table:
+def _open(source: bytes | str, options: ReadOptions, max_rows: int) -> Table:
     if isinstance(source, str):
-        return open_text(source, how, max_rows=max_rows)
-    return open_table(source, how, max_rows=max_rows)
+        return open_text(source, options, max_rows=max_rows)
+    return open_table(source, options, max_rows=max_rows)
 
 
 def _find_better_separator(matcher: HeadingMatcher, table: Table) -> str:
@@ -218,16 +218,16 @@ def _find_headers(matcher: HeadingMatcher, grid: Grid, first: int) -> tuple[Grid
     """Return the *first* header and the later ones. Each added sheet's is found as in a file of its own."""
     headers = set(find_later_headers(matcher, grid, first))
     for start, end in pairwise([*find_sheet_starts(grid), len(grid.lines)]):
-        found = find_header(matcher, grid.rows(start, min(end, start + HEADER_SEARCH_ROWS + 10)))
-        if found and start > first:
-            grid, header = _join_split_header(matcher, grid, start + found.index, is_chosen=False)
+        evidence = find_header(matcher, grid.rows(start, min(end, start + HEADER_SEARCH_ROWS + 10)))
+        if evidence and start > first:
+            grid, header = _join_split_header(matcher, grid, start + evidence.index, is_chosen=False)
             headers = headers.difference(range(start, header)) | {header}
     return grid, [first, *sorted(headers)]
 
 
-def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen: int | None) -> tuple[int, list[Notice]]:
-    if chosen is not None:
-        return max(-1, min(chosen, HEADER_SEARCH_ROWS - 1, len(grid.lines) - 1)), []
+def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen_row: int | None) -> tuple[int, list[Notice]]:
+    if chosen_row is not None:
+        return max(-1, min(chosen_row, HEADER_SEARCH_ROWS - 1, len(grid.lines) - 1)), []
     header = find_header(matcher, grid.rows(0, HEADER_SEARCH_ROWS + 10))
     if header is None:
         return -1, []
@@ -242,12 +242,12 @@ def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen: int | None) -> 
 
 
 def _resolve_columns(
-    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], chosen: Mapping[int, str | None] | None
+    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], chosen_keys: Mapping[int, str | None] | None
 ) -> ColumnMap:
-    if chosen is not None:
+    if chosen_keys is not None:
         fields: list[str | None] = []
         for position in range(len(grid.columns)):
-            key = chosen.get(position)
+            key = chosen_keys.get(position)
             field = matcher.fields.get(key or "")
             fields.append(key if field and (field.repeats or key not in fields) else None)
         return ColumnMap(tuple(fields))
@@ -365,7 +365,7 @@ def find_matching_sheets(matcher: HeadingMatcher, table: Table) -> tuple[str, ..
     """Return the names of the sheets with the same headings as the one that was read."""
     headings = {sheet.name: _get_headings(matcher, sheet) for sheet in table.summaries}
     current = headings.get(table.how.sheet.split(SHEET_SEPARATOR)[0])
-    return tuple(name for name, own in headings.items() if own and own == current)
+    return tuple(name for name, texts in headings.items() if texts and texts == current)
 
 
 def _get_headings(matcher: HeadingMatcher, sheet: SheetSummary) -> set[str]:
@@ -378,9 +378,11 @@ def _get_headings(matcher: HeadingMatcher, sheet: SheetSummary) -> set[str]:
 
 def report_repeated_rows(columns: Iterable[Sequence[str]], lines: Sequence[int]) -> list[Notice]:
     """Return a notice if rows repeat, as when one of the sheets that were read summarizes the others."""
-    first: dict[tuple[str, ...], int] = {}
+    first_lines: dict[tuple[str, ...], int] = {}
     repeated = [
-        line for line, *row in zip(lines, *columns, strict=True) if first.setdefault(tuple(row), line) != line
+        line
+        for line, *row in zip(lines, *columns, strict=True)
+        if first_lines.setdefault(tuple(row), line) != line
     ]
     if not repeated:
         return []
@@ -395,8 +397,10 @@ def report_repeated_rows(columns: Iterable[Sequence[str]], lines: Sequence[int])
 
 def report_other_sheets(matcher: HeadingMatcher, table: Table) -> list[Notice]:
     """Return a notice if sheets that were not read may hold data. Sheets of instructions do not count."""
-    read = {table.how.sheet, *table.how.sheet.split(SHEET_SEPARATOR)}
-    names = [sheet.name for sheet in table.summaries if sheet.name not in read and _has_data(matcher, sheet)]
+    selected = {table.how.sheet, *table.how.sheet.split(SHEET_SEPARATOR)}
+    names = [
+        sheet.name for sheet in table.summaries if sheet.name not in selected and _has_data(matcher, sheet)
+    ]
     if not names:
         return []
     message = msg(

@@ -1,4 +1,4 @@
-"""The account of an import that the preview page, the API and ``rehearse`` show."""
+"""The import report that the preview page, the API and ``rehearse`` show."""
 
 from __future__ import annotations
 
@@ -60,10 +60,10 @@ class ImportReport:
 
     @property
     def reported_skips(self) -> tuple[SkippedRow, ...]:
-        """The skipped rows that users are told about: all but the header, which was read."""
+        """The skipped rows that are reported to users: all but the header, which was read."""
         return tuple(row for row in self.skipped if row.reason != HEADER_ROW)
 
     @property
     def total_without_header(self) -> int:
-        """``imported`` + ``failed`` + ``len(left_out)``."""
+        """``imported`` + ``failed`` + ``len(reported_skips)``."""
         return self.total - len(self.skipped) + len(self.reported_skips)

@@ -68,8 +68,10 @@ class RowSelection:
             text and text in headings[position] for position, text in enumerate(rows[header - 1])
         ):
             del rows[header - 1]  # The upper half of a merged header.
-        wide = [index for index, row in rows.items() if count_texts(row) >= min(width, max(2, width / 2))]
-        if wide or len(rows) > 3:
+        wide_rows = [
+            index for index, row in rows.items() if count_texts(row) >= min(width, max(2, width / 2))
+        ]
+        if wide_rows or len(rows) > 3:
             message = msg(
                 "Rows above the header row were skipped (rows: %(lines)s). If they contain data, move "
                 "them below the header row or choose a different header row.",
@@ -78,9 +80,11 @@ class RowSelection:
             self.notices.append(Notice("rows-above-header", message))
 
     def _skip_non_data(self, blocks: Sequence[Block], matcher: HeadingMatcher) -> None:
-        found = find_non_data_rows(self._grid, blocks, matcher)
-        notes = {index: reason for index, reason in found.reasons.items() if reason is not ROW_NUMBER}
-        self.reasons.update({index: reason for index, reason in found.reasons.items() if index not in notes})
+        non_data = find_non_data_rows(self._grid, blocks, matcher)
+        notes = {index: reason for index, reason in non_data.reasons.items() if reason is not ROW_NUMBER}
+        self.reasons.update(
+            {index: reason for index, reason in non_data.reasons.items() if index not in notes}
+        )
         if notes:
             message = msg(
                 "Some rows look like totals, notes or section headings, such as “%(text)s” (rows: "
@@ -91,7 +95,7 @@ class RowSelection:
             self._ask(
                 "note-rows", message, msg("Import the totals, notes and section headings?"), notes, "skip"
             )
-        if doubtful := found.doubtful - found.reasons.keys():
+        if doubtful := non_data.doubtful - non_data.reasons.keys():
             message = msg(
                 "Some rows may be notes or headings, such as “%(text)s” (rows: %(lines)s).",
                 text=self._summarize(min(doubtful)),
@@ -149,8 +153,8 @@ class RowSelection:
 
     def _format_lines(self, indexes: Collection[int]) -> str:
         listed = ", ".join(str(self._grid.lines[index]) for index in sorted(indexes)[:_MAX_LISTED_LINES])
-        more = len(indexes) - _MAX_LISTED_LINES
-        return f"{listed}, … (+{more})" if more > 0 else listed
+        omitted = len(indexes) - _MAX_LISTED_LINES
+        return f"{listed}, … (+{omitted})" if omitted > 0 else listed
 
     def _summarize(self, index: int) -> str:
         return ", ".join(dict.fromkeys(filter(None, get_row(self._grid, index))))[:_MAX_TEXT_LENGTH]

@@ -56,7 +56,9 @@ def report_from_json(value: Mapping[str, Any]) -> ImportReport:
         total=value["total"],
         imported=value["imported"],
         failed=value["failed"],
-        skipped=tuple(SkippedRow(line, message_from_json(why), text) for line, why, text in value["skipped"]),
+        skipped=tuple(
+            SkippedRow(line, message_from_json(reason), text) for line, reason, text in value["skipped"]
+        ),
         warnings=tuple(
             CellIssue(line, column, message_from_json(message)) for line, column, message in value["warnings"]
         ),

@@ -85,13 +85,13 @@ class NonDataRows:
 def find_non_data_rows(grid: Grid, blocks: Sequence[Block], matcher: HeadingMatcher) -> NonDataRows:
     """Find the rows of *blocks* that hold no data, judging by the columns of the first required group."""
     key_fields = next(iter(matcher.schema.required), ())
-    found = NonDataRows()
+    non_data = NonDataRows()
     for block in blocks:
         keys = [position for position, key in enumerate(block.fields) if key in key_fields]
         if keys and block.rows:
-            _BlockScanner(grid, block, keys, found).scan()
-            found.doubtful.update(_find_possible_headers(matcher, grid, block.rows, keys))
-    return found
+            _BlockScanner(grid, block, keys, non_data).scan()
+            non_data.doubtful.update(_find_possible_headers(matcher, grid, block.rows, keys))
+    return non_data
 
 
 def _find_possible_headers(
@@ -117,8 +117,8 @@ class _BlockScanner:
         widths = [count_texts(get_row(grid, index)) for index in block.rows[:50]]
         self.has_wide_rows = any(width > 1 for width in widths)
         # A footer outside the key columns must not make a short table look like a list of single cells.
-        keyed = sum(any(grid.columns[key][index] for key in keys) for index in block.rows[:50])
-        self.is_dense = sum(width > 1 for width in widths) >= (keyed or len(widths)) / 3
+        keyed_rows = sum(any(grid.columns[key][index] for key in keys) for index in block.rows[:50])
+        self.is_dense = sum(width > 1 for width in widths) >= (keyed_rows or len(widths)) / 3
 
     def scan(self) -> None:
         rows = self.block.rows

@@ -33,7 +33,7 @@ Findings = defaultdict[str, list[int]]
 
 
 def mark_partial_date(shown: str, iso: str) -> str:
-    """Mark a date displayed without its full year. "3/11" may be a date or a title."""
+    """Mark a date displayed without its full year. The text *shown*, "3/11", may be a date or a title."""
     return f"{MARK}partial{MARK}{shown}{MARK}{iso}"
 
 

@@ -39,13 +39,13 @@ def write_rows(
             for line in range(span.top + 1, span.bottom + 2):
                 layout.spans.setdefault(line, (span.left + layout.left, span.right + layout.left))
     rows = iter(rows)
-    first = 0
+    first_row = 0
     while block := list(islice(rows, ROWS_PER_BLOCK)):
         columns = [_to_text(column, epoch) for column in zip(*block, strict=True)]
         if merged:
-            merged = _fill_merged_ranges(merged, first, columns)
-        output.block(range(first + 1, first + 1 + len(block)), columns)
-        first += len(block)
+            merged = _fill_merged_ranges(merged, first_row, columns)
+        output.block(range(first_row + 1, first_row + 1 + len(block)), columns)
+        first_row += len(block)
 
 
 def _to_text(column: Sequence[Any], epoch: date) -> Sequence[str]:
@@ -98,21 +98,21 @@ def _clip_merged_ranges(
 
 
 def _fill_merged_ranges(
-    merged: list[_MergedRange], first: int, columns: list[Sequence[str]]
+    merged: list[_MergedRange], first_row: int, columns: list[Sequence[str]]
 ) -> list[_MergedRange]:
     """Copy each merged range's text to all its cells. Return the ranges that reach later rows."""
     count = len(columns[0])
     remaining = []
     for span in merged:
-        if span.top < first + count:
-            begin, end = max(span.top - first, 0), min(span.bottom + 1 - first, count)
-            if span.top >= first:
+        if span.top < first_row + count:
+            begin, end = max(span.top - first_row, 0), min(span.bottom + 1 - first_row, count)
+            if span.top >= first_row:
                 span.text = columns[span.left][begin]
             for index in range(span.left, span.right + 1):
                 column = columns[index] = (
                     list(columns[index]) if isinstance(columns[index], tuple) else columns[index]
                 )
                 column[begin:end] = [span.text] * (end - begin)  # type: ignore[index]
-        if span.bottom >= first + count:
+        if span.bottom >= first_row + count:
             remaining.append(span)
     return remaining

@@ -79,8 +79,8 @@ def preserve_displayed_values(sheet: bytes, padded: Mapping[bytes, int | Formatt
 
     @lru_cache(maxsize=50_000)
     def render(style: bytes, number: bytes) -> str | None:
-        how = padded[style]
-        formatter = compile_format("0" * how) if isinstance(how, int) else how
+        rule = padded[style]
+        formatter = compile_format("0" * rule) if isinstance(rule, int) else rule
         try:
             value = float(number)
         except ValueError:

@@ -100,5 +100,5 @@ class LayoutReport:
 
 def _is_struck(cells: dict[int, str], struck: set[int]) -> bool:
     """Return True if most cells are struck out, or one of the first two with words, usually the name."""
-    worded = [column for column, text in cells.items() if any(map(str.isalpha, text))]
-    return 2 * len(struck & cells.keys()) > len(cells) or not struck.isdisjoint(worded[:2])
+    text_columns = [column for column, text in cells.items() if any(map(str.isalpha, text))]
+    return 2 * len(struck & cells.keys()) > len(cells) or not struck.isdisjoint(text_columns[:2])

@@ -19,7 +19,7 @@ MEMORY_LIMIT_BYTES = 1536 << 20
 
 
 def main(wanted: str) -> int:
-    """Read a workbook from stdin, write the result to stdout, and return the exit status."""
+    """Read a workbook from stdin, write the sheet named *wanted* to stdout, and return the exit status."""
     _set_resource_limits()
     gc.disable()  # Nothing here has cycles, and collection would take a tenth of the time.
     try:

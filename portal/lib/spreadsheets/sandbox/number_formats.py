@@ -170,5 +170,5 @@ def _format_date(tokens: list[str], units: set[str], epoch: date, value: float) 
         "dddd": f"{day:%A}",
         "aaa": "月火水木金土日"[day.weekday()],
     }
-    shown = "".join(fields.get(key) or _literal(token) for token, key in zip(tokens, keys, strict=True))
-    return mark_partial_date(shown, iso)
+    displayed = "".join(fields.get(key) or _literal(token) for token, key in zip(tokens, keys, strict=True))
+    return mark_partial_date(displayed, iso)

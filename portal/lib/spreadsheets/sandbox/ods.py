@@ -124,7 +124,7 @@ class _Sheet:
 
     def numbered(self) -> Iterator[tuple[int, list[str]]]:
         """Yield (row number, cells) for every row, expanding repeated rows."""
-        return ((first + more, cells) for first, times, cells in self.rows for more in range(times))
+        return ((first + offset, cells) for first, times, cells in self.rows for offset in range(times))
 
 
 class _ContentHandler:
@@ -238,17 +238,17 @@ class _ContentHandler:
             self._find_struck_cells(attributes, range(start_column, start_column + count))
         if (formula := attributes.get(_FORMULA)) and (link := _LINK_FORMULA.search(formula)):
             self._row_links[start_column] = link[1]
-        down, right = (
+        row_span, column_span = (
             _get_count(attributes, "number-rows-spanned"),
             _get_count(attributes, "number-columns-spanned"),
         )
-        if text and (down > 1 or right > 1):
-            for column in range(start_column, min(start_column + right, MAX_COLUMNS)):
-                self._merged[column] = (down, text)
-            if right > 1 and self.sheets:
+        if text and (row_span > 1 or column_span > 1):
+            for column in range(start_column, min(start_column + column_span, MAX_COLUMNS)):
+                self._merged[column] = (row_span, text)
+            if column_span > 1 and self.sheets:
                 sheet = self.sheets[-1]
-                for line in range(sheet.next, sheet.next + min(down, SAMPLE_ROWS)):
-                    sheet.layout.spans.setdefault(line, (start_column, start_column + right - 1))
+                for line in range(sheet.next, sheet.next + min(row_span, SAMPLE_ROWS)):
+                    sheet.layout.spans.setdefault(line, (start_column, start_column + column_span - 1))
 
     def _find_struck_cells(self, attributes: Attributes, columns: range) -> None:
         style = attributes.get(_TABLE + "style-name") or self._row_attributes.get(
@@ -278,9 +278,9 @@ class _ContentHandler:
             self._record_layout(sheet.layout, range(sheet.next, sheet.next + self._rows))
         sheet.next += self._rows
         self._merged = {
-            column: (down - self._rows, text)
-            for column, (down, text) in self._merged.items()
-            if down > self._rows
+            column: (row_span - self._rows, text)
+            for column, (row_span, text) in self._merged.items()
+            if row_span > self._rows
         }
 
     def _record_layout(self, layout: SheetLayout, lines: range) -> None:

@@ -30,7 +30,7 @@ SEPARATOR = "\0"
 
 
 class TableOutput:
-    """Writes a table to stdout, within a budget of characters (see `get_character_budget`)."""
+    """Writes a table to stdout, within a budget of *room* characters (see `get_character_budget`)."""
 
     def __init__(
         self,
@@ -51,9 +51,9 @@ class TableOutput:
 
     def add_summary(self, sheet: str, rows: Iterable[Sequence[str]]) -> None:
         """Record the first of another sheet's non-blank *rows*."""
-        top = [row[:_SUMMARY_COLUMNS] for row in islice(rows, SUMMARY_ROWS)]
-        columns: list[Sequence[str]] = list(zip_longest(*top, fillvalue=""))
-        resolve_marks(range(len(top)), columns, defaultdict(list))
+        top_rows = [row[:_SUMMARY_COLUMNS] for row in islice(rows, SUMMARY_ROWS)]
+        columns: list[Sequence[str]] = list(zip_longest(*top_rows, fillvalue=""))
+        resolve_marks(range(len(top_rows)), columns, defaultdict(list))
         self._summaries[sheet] = [
             [cell[:_SUMMARY_CELL_LENGTH] for cell in row] for row in zip(*columns, strict=True)
         ]

@@ -35,7 +35,7 @@ class WorkbookRejectedError(Exception):
 
 @dataclass(frozen=True)
 class ZipPart:
-    """A ZIP entry, stored (0) or deflated (8), with its declared size and CRC."""
+    """A ZIP entry, stored (0) or deflated (8), with its declared size and CRC. `packed` is its raw data."""
 
     method: int
     size: int

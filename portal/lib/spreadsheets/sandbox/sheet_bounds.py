@@ -14,7 +14,7 @@ from .safe_zip import MAX_COLUMNS, MAX_ROWS, WorkbookRejectedError
 MAX_CELLS = 4_000_000
 
 _CELL = re.compile(rb'<c r="([A-Z]{1,2})([0-9]{1,6})"')
-_ANY = re.compile(rb"<(?:[^\s<>/:]+:)?(row|c)(?=[\s/>])")
+_TAG_START = re.compile(rb"<(?:[^\s<>/:]+:)?(row|c)(?=[\s/>])")
 _ATTRIBUTE = rb"""\s+[^\s=<>"'/]+\s*=\s*(?:"[^"<]*"|'[^'<]*')"""
 _TAG = re.compile(rb"<(?:[^\s<>/:]+:)?(row|c)((?:" + _ATTRIBUTE + rb")*)\s*/?>")
 _REFERENCE_ATTRIBUTE = re.compile(rb"(?:" + _ATTRIBUTE + rb""")*?\s+r\s*=\s*(?:"([^"]*)"|'([^']*)')""")
@@ -27,7 +27,7 @@ class SheetExtent:
     """The extent of a sheet as scanned so far. Rows and columns count from 1.
 
     ``counted`` is set if a cell has no reference and is positioned after the previous one. The sheet must
-    then be rescanned from the start with *closely* set.
+    then be rescanned from the start with *closely* set, which selects the strict scan.
     """
 
     def __init__(self, *, closely: bool = False) -> None:
@@ -59,7 +59,7 @@ class SheetExtent:
 
     def _scan_strictly(self, text: bytes) -> None:
         tags = list(_TAG.finditer(text))
-        if len(tags) != len(_ANY.findall(text)):
+        if len(tags) != len(_TAG_START.findall(text)):
             raise WorkbookRejectedError("damaged")
         for tag in tags:
             attribute = _REFERENCE_ATTRIBUTE.match(tag[2])

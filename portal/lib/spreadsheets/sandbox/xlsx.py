@@ -57,23 +57,23 @@ def read_xlsx(parts: dict[str, ZipPart], wanted: str) -> None:
     strings = book.parts.get("sharedStrings")
     sheet, extent, scanner = _prepare_sheet(parts[book.sheets[name]], strings, styles, formatters)
     scanner.resolve_links(_get_relationships_part(parts, book.sheets[name]))
-    others = {other: _build_sample_sheet(rows) for other, rows in samples.items() if other != name}
-    sheets = [sheet, *others.values()]
-    shared = {"xl/styles.xml": make_stored_part(styles_xml)} if styles_xml else {}
+    other_sheets = {other: _build_sample_sheet(rows) for other, rows in samples.items() if other != name}
+    sheets = [sheet, *other_sheets.values()]
+    shared_parts = {"xl/styles.xml": make_stored_part(styles_xml)} if styles_xml else {}
     budget = get_character_budget(extent.inflated + (strings.size if strings else 0))
     if strings:
         _check_strings(strings, sheets, extent.cells + sum(part.size // 10 for part in sheets[1:]), budget)
-        shared["xl/sharedStrings.xml"] = strings
+        shared_parts["xl/sharedStrings.xml"] = strings
     output = TableOutput("xlsx", name, list(samples), budget, active=book.active, layout=scanner.layout)
 
     import python_calamine as calamine
 
-    package = io.BytesIO(_build_package(sheets, shared, since_1904=book.since_1904))
+    package = io.BytesIO(_build_package(sheets, shared_parts, since_1904=book.since_1904))
     try:
         with calamine.CalamineWorkbook.from_filelike(package) as workbook:
             loaded = workbook.get_sheet_by_index(0)
             write_rows(loaded, iter_rows(loaded), epoch, scanner.layout, output)
-            for index, other in enumerate(others, start=1):
+            for index, other in enumerate(other_sheets, start=1):
                 with suppress(calamine.CalamineError):  # Damage in another sheet does not affect this one.
                     output.add_summary(other, iter_text_rows(workbook.get_sheet_by_index(index)))
     except (calamine.CalamineError, ValueError, OSError) as error:

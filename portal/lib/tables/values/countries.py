@@ -86,11 +86,11 @@ def find_country(text: str) -> str | None:
 
     A former country gives its successor if it has only one. "N/A" is not Namibia, and "No" is not Norway.
     """
-    normal = unicodedata.normalize("NFKC", text).strip()
-    if len(normal) > 100 or normal in {"No", "no"} or is_placeholder(normal):
+    normalized = unicodedata.normalize("NFKC", text).strip()
+    if len(normalized) > 100 or normalized in {"No", "no"} or is_placeholder(normalized):
         return None
-    keys = [_make_key(normal)]
-    if match := _INVERTED_NAME.fullmatch(normal):
+    keys = [_make_key(normalized)]
+    if match := _INVERTED_NAME.fullmatch(normalized):
         keys.append(_make_key(f"{match[2]} {match[1]}"))
     for locales in (_MAIN_LOCALES, _OTHER_LOCALES):
         for key in keys:

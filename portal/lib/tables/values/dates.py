@@ -121,13 +121,13 @@ def parse_date(
         raise DateError(text)
     if match := _PLAIN_DATE.fullmatch(text):
         return _format_date(int(match[1]), int(match[2]), int(match[3]))
-    normal = _normalize(text)
+    normalized = _normalize(text)
     limit = SHORT_YEAR_LIMIT + 50 * end
-    if match := _SERIAL.fullmatch(normal):
+    if match := _SERIAL.fullmatch(normalized):
         return _parse_serial(int(match[1]), serials=serials)
-    start, *rest = _RANGE.split(normal)
+    start, *rest = _RANGE.split(normalized)
     if not rest:
-        return _parse_single(normal, order, limit)
+        return _parse_single(normalized, order, limit)
     if len(rest) > 1:
         raise DateError(text)
     if end:
@@ -157,15 +157,15 @@ def is_null_date(text: str) -> bool:
 
 def infer_date_style(texts: Iterable[str]) -> DateStyle:
     """Infer the order of day and month, and the meaning of five digits, from all the values of a column."""
-    normal_by_text = {
+    start_by_text = {
         text: _RANGE.split(_normalize(text))[0]
         for text in dict.fromkeys(texts)
         if len(text) <= 100 and not _YEAR_AND_MONTH.match(text)
     }
     possible, offered = set(DateOrder), set[DateOrder]()
     ambiguous = short_year = ""
-    for text, normal in normal_by_text.items():
-        if (match := _THREE_NUMBERS.fullmatch(normal)) and (
+    for text, normalized in start_by_text.items():
+        if (match := _THREE_NUMBERS.fullmatch(normalized)) and (
             readings := _list_readings(match, SHORT_YEAR_LIMIT)
         ):
             possible &= readings.keys()
@@ -174,22 +174,22 @@ def infer_date_style(texts: Iterable[str]) -> DateStyle:
                 offered |= readings.keys()
             if len(match[4]) == 2:
                 short_year = short_year or text
-        elif (match := _SHORT_MONTH_YEAR.fullmatch(normal)) and match[2] in _load_month_names():
+        elif (match := _SHORT_MONTH_YEAR.fullmatch(normalized)) and match[2] in _load_month_names():
             short_year = short_year or text
-    serials = _holds_serials(normal_by_text.values())
+    serials = _holds_serials(start_by_text.values())
     if len(possible) == 1:
         return DateStyle(possible.pop(), serials=serials, short_year=short_year)
     options = tuple(order for order in DateOrder if order in offered & (possible or offered))
     return DateStyle(None, ambiguous, options, serials, short_year)
 
 
-def _holds_serials(normals: Iterable[str]) -> bool | None:
+def _holds_serials(texts: Iterable[str]) -> bool | None:
     """Return whether five digits are day counts rather than mistyped years, or None without evidence."""
     years = serials = 0
-    for normal in normals:
-        if match := _SERIAL.fullmatch(normal):
+    for text in texts:
+        if match := _SERIAL.fullmatch(text):
             serials += not _resembles_year(int(match[1]))
-        elif re.fullmatch("[0-9]{4}年?", normal):
+        elif re.fullmatch("[0-9]{4}年?", text):
             years += 1
     if serials > years:
         return True
@@ -198,38 +198,38 @@ def _holds_serials(normals: Iterable[str]) -> bool | None:
 
 def _normalize(text: str) -> str:
     """Fold width and case, and remove what accompanies a date: a time, a note or a periodical's title."""
-    normal = fold_text(text)
-    if not normal.isascii():
-        normal = replace_kanji_numbers(_CITED_TITLE.sub("", normal)).translate(_DASHES)
-    if "(" in normal:
-        normal = _NOTE.sub("", _GREGORIAN_NOTE.sub(r"\g<y>年", normal).replace("年年", "年"))
-    return _TIME.sub("", normal.strip()).strip("[]' ")
+    normalized = fold_text(text)
+    if not normalized.isascii():
+        normalized = replace_kanji_numbers(_CITED_TITLE.sub("", normalized)).translate(_DASHES)
+    if "(" in normalized:
+        normalized = _NOTE.sub("", _GREGORIAN_NOTE.sub(r"\g<y>年", normalized).replace("年年", "年"))
+    return _TIME.sub("", normalized.strip()).strip("[]' ")
 
 
-def _parse_single(normal: str, order: DateOrder | None, limit: int) -> str:
-    normal = _SUFFIX.sub("", _PREFIX.sub("", normal))
+def _parse_single(text: str, order: DateOrder | None, limit: int) -> str:
+    text = _SUFFIX.sub("", _PREFIX.sub("", text))
     # A year that was stored as a float, or a database's zeros for an unknown month and day.
-    normal = re.sub(r"(?<=^[0-9]{4})(?:\.0+|[-/]00[-/]00|0000)$", "", normal)
-    if match := _YEAR_FIRST.fullmatch(normal):
+    text = re.sub(r"(?<=^[0-9]{4})(?:\.0+|[-/]00[-/]00|0000)$", "", text)
+    if match := _YEAR_FIRST.fullmatch(text):
         if match["y"]:
             year = int(match["y"])
         else:
             year = _ERA_OFFSETS[match["era"][0]] + int(match["era_year"].replace("元", "1"))
-        if normal.isdecimal() and len(normal) in {5, 7}:
-            raise DateError(normal)
+        if text.isdecimal() and len(text) in {5, 7}:
+            raise DateError(text)
         return _format_date(year, int(match["m"]) if match["m"] else None, int(match["d"] or 0) or None)
-    if match := _THREE_NUMBERS.fullmatch(normal):
+    if match := _THREE_NUMBERS.fullmatch(text):
         readings = _list_readings(match, limit)
         if not readings:
-            raise ImpossibleDateError(normal)
+            raise ImpossibleDateError(text)
         if order is not None and order in readings:
             return readings[order]
         if len(set(readings.values())) > 1:
-            raise AmbiguousDateError(normal)
+            raise AmbiguousDateError(text)
         return readings.popitem()[1]
-    if match := _MONTH_YEAR.fullmatch(normal):
+    if match := _MONTH_YEAR.fullmatch(text):
         return _format_date(int(match[2]), int(match[1]), None)
-    return _parse_named_month(normal, limit)
+    return _parse_named_month(text, limit)
 
 
 def _list_readings(match: re.Match[str], limit: int) -> dict[DateOrder, str]:
@@ -249,18 +249,18 @@ def _list_readings(match: re.Match[str], limit: int) -> dict[DateOrder, str]:
     return readings
 
 
-def _parse_named_month(normal: str, limit: int) -> str:
+def _parse_named_month(text: str, limit: int) -> str:
     months = _load_month_names()
-    if (match := _SHORT_MONTH_YEAR.fullmatch(normal)) and match[2] in months:
+    if (match := _SHORT_MONTH_YEAR.fullmatch(text)) and match[2] in months:
         day = int(match[1]) if match[1] else None
         return _format_date(_expand_year(int(match[3]), limit), months[match[2]], day)
-    words = [word for word in re.findall(r"[^\W\d]+", normal) if word not in _FILLER_WORDS]
+    words = [word for word in re.findall(r"[^\W\d]+", text) if word not in _FILLER_WORDS]
     if len(words) == 2 and words[0] in _load_weekday_names():
         del words[0]
-    days = sorted(re.findall("[0-9]+", normal), key=len)
+    days = sorted(re.findall("[0-9]+", text), key=len)
     year = days.pop() if days else ""
     if len(words) != 1 or words[0] not in months or len(year) != 4 or len(days) > 1:
-        raise DateError(normal)
+        raise DateError(text)
     return _format_date(int(year), months[words[0]], int(days[0]) if days else None)
 
 
@@ -287,10 +287,10 @@ def _format_date(year: int, month: int | None, day: int | None) -> str:
     if not FIRST_YEAR <= year <= LAST_YEAR:
         raise ImpossibleDateError(str(year))
     try:
-        full = date(year, 1 if month is None else month, 1 if day is None else day)
+        full_date = date(year, 1 if month is None else month, 1 if day is None else day)
     except ValueError as error:
         raise ImpossibleDateError(str(error)) from error
-    return full.isoformat()[: 4 if month is None else 7 if day is None else 10]
+    return full_date.isoformat()[: 4 if month is None else 7 if day is None else 10]
 
 
 @cache

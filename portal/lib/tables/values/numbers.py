@@ -29,17 +29,17 @@ def parse_share(text: str, *, percent: bool = False) -> Fraction | None:
     holds percentages.
     """
     # Separate "33⅓" first, which NFKC would turn into 331/3.
-    normal = unicodedata.normalize("NFKC", re.sub(r"(?<=\d)(?=[¼-¾⅐-⅞])", " ", text)).casefold().strip()
-    if "分の" in normal or "割" in normal:
-        normal = replace_kanji_numbers(normal)
-    normal, share = expand_exponent(normal), None
-    if (match := _FRACTION.fullmatch(normal)) and int(match[2]):
+    cleaned = unicodedata.normalize("NFKC", re.sub(r"(?<=\d)(?=[¼-¾⅐-⅞])", " ", text)).casefold().strip()
+    if "分の" in cleaned or "割" in cleaned:
+        cleaned = replace_kanji_numbers(cleaned)
+    cleaned, share = expand_exponent(cleaned), None
+    if (match := _FRACTION.fullmatch(cleaned)) and int(match[2]):
         share = Fraction(int(match[1]), int(match[2]))
-    elif (match := _JAPANESE_FRACTION.fullmatch(normal)) and int(match[1]):
+    elif (match := _JAPANESE_FRACTION.fullmatch(cleaned)) and int(match[1]):
         share = Fraction(int(match[2]), int(match[1]))
-    elif match := _MIXED_PERCENT.fullmatch(normal):
+    elif match := _MIXED_PERCENT.fullmatch(cleaned):
         share = (int(match[1]) + Fraction(int(match[2]), int(match[3]))) / 100
-    elif (match := _DECIMAL.fullmatch(normal)) and not _THOUSANDS.fullmatch(normal):
+    elif (match := _DECIMAL.fullmatch(cleaned)) and not _THOUSANDS.fullmatch(cleaned):
         share = _parse_decimal(match["number"])
         if match["unit"] == "割":
             share /= 10

@@ -88,5 +88,5 @@ def _load_regions() -> dict[str, frozenset[str]]:
         for code, name in Locale(language).territories.items()
         if code in _SUBREGIONS or code in _GROUPS
     }
-    names |= {name: code for code, others in _OTHER_NAMES.items() for name in others.split("|")}
+    names |= {name: code for code, aliases in _OTHER_NAMES.items() for name in aliases.split("|")}
     return {fold_text(name): _expand(code) for name, code in names.items()}

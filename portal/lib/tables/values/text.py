@@ -95,8 +95,8 @@ def fold_text(text: str) -> str:
 
     Text that consists only of punctuation keeps it.
     """
-    normal = unicodedata.normalize("NFKC", text).casefold()
-    return _PUNCTUATION.sub("", normal) or normal.strip()
+    normalized = unicodedata.normalize("NFKC", text).casefold()
+    return _PUNCTUATION.sub("", normalized) or normalized.strip()
 
 
 def is_placeholder(text: str) -> bool:

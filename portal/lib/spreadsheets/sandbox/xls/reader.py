@@ -47,20 +47,20 @@ def read_xls(data: bytes, wanted: str) -> None:
     try:
         book = _Workbook(_read_stream(data))
         with calamine.CalamineWorkbook.from_filelike(io.BytesIO(data)) as workbook:
-            tops = {}
+            samples = {}
             for index, metadata in enumerate(workbook.sheets_metadata):
                 if metadata.visible == calamine.SheetVisibleEnum.Visible:
                     rows = list(islice(iter_text_rows(workbook.get_sheet_by_index(index)), SAMPLE_ROWS))
                     if rows:
-                        tops[metadata.name] = rows
-            widths = [(name, max(sum(map(bool, row)) for row in rows)) for name, rows in tops.items()]
+                        samples[metadata.name] = rows
+            widths = [(name, max(sum(map(bool, row)) for row in rows)) for name, rows in samples.items()]
             name = widths[choose_sheet(widths, wanted)][0]
             scanned = book.sheets[workbook.sheet_names.index(name)]
             active = "".join(workbook.sheet_names[book.active : book.active + 1])
             budget = get_character_budget(len(data))
-            output = TableOutput("xls", name, list(tops), budget, active=active, layout=scanned.layout)
-            for other in tops.keys() - {name}:
-                output.add_summary(other, tops[other])
+            output = TableOutput("xls", name, list(samples), budget, active=active, layout=scanned.layout)
+            for other in samples.keys() - {name}:
+                output.add_summary(other, samples[other])
             sheet = workbook.get_sheet_by_name(name)
             left = sheet.start[1] if sheet.start else 0
             write_rows(sheet, scanned.patch(iter_rows(sheet), left), book.epoch, scanned.layout, output)
