@@ -18,7 +18,7 @@ from portal.members.seats.service import list_person_seats
 
 @dataclass(frozen=True)
 class AccountView:
-    """A person, their seats and the number of their active sessions."""
+    """A person, their seats, their number of active sessions, and whether they have a second factor."""
 
     person: identity.PersonView
     seats: tuple[SeatView, ...]

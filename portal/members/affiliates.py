@@ -88,7 +88,7 @@ def remove_affiliate(session: Session, act: Actor, *, member_id: str) -> None:
 
 
 def transfer_affiliation(session: Session, twin_id: str, kept_id: str) -> None:
-    """Pass a merged duplicate's group to the surviving member, unless that member has its own."""
+    """Pass the group of a merged duplicate (*twin_id*) to the survivor (*kept_id*), unless it has its own."""
     group = _get_group_id(session, twin_id)
     if group is None:
         return

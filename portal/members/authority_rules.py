@@ -52,7 +52,10 @@ DOCUMENTED_KINDS: Final = frozenset(
 
 @dataclass(frozen=True)
 class AuthorityBasis:
-    """The claimed basis of an authority. ``valid_until`` (UTC) is the last instant at which it is valid."""
+    """The claimed basis of an authority. ``valid_until`` (UTC) is the last instant at which it is valid.
+
+    ``words`` is the signer's job title or another description of the basis.
+    """
 
     kind: AuthorityKind
     words: str
@@ -100,9 +103,9 @@ def days_left(valid_until: datetime | None, at: datetime) -> int | None:
 def get_effective_roles(
     granted: Collection[Role], standing: VerifiedAuthority | None, *, name: str, at: datetime
 ) -> frozenset[Role]:
-    """Return the roles in effect. Binding roles require a verified authority that is currently valid."""
-    binds = standing is not None and standing.is_valid_for(name, at)
-    return frozenset(role for role in granted if binds or role not in BINDING_ROLES)
+    """Return the roles in effect. Binding roles require a valid verified authority (*standing*)."""
+    has_authority = standing is not None and standing.is_valid_for(name, at)
+    return frozenset(role for role in granted if has_authority or role not in BINDING_ROLES)
 
 
 def is_same_person_name(one: str, other: str) -> bool:

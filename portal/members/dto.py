@@ -212,8 +212,8 @@ class SeatView:
 
     def days_left(self, at: datetime) -> int | None:
         """Return the whole days until the verified authority expires, or None outside the warning period."""
-        left = days_left(self.standing.basis.valid_until, at) if self.standing else None
-        return left if left is not None and left <= WARN_BEFORE.days else None
+        days = days_left(self.standing.basis.valid_until, at) if self.standing else None
+        return days if days is not None and days <= WARN_BEFORE.days else None
 
 
 @dataclass(frozen=True)
@@ -279,7 +279,12 @@ class ClaimView:
 
 @dataclass(frozen=True)
 class InvitationView:
-    """An invitation as shown to staff, the member's managers and the invitee. It never holds the token."""
+    """An invitation as shown to staff, the member's managers and the invitee. It never holds the token.
+
+    ``sendings`` counts its emails. ``named_name`` and ``named_email`` identify a referred colleague, and
+    ``settled_at`` is when the inviter handled a referral or refusal. ``follows_id`` is the invitation that
+    this one replaces.
+    """
 
     id: str
     member_id: str | None
@@ -324,7 +329,7 @@ class InvitationView:
 
 @dataclass(frozen=True)
 class AcceptedInvitation:
-    """The result of accepting an invitation: the person, the seat, and the new session if there is one."""
+    """The result of accepting an invitation: the person, the seat, and any new session (``entered``)."""
 
     person_id: str
     seat_id: str

@@ -68,12 +68,12 @@ def list_represented_ids(session: Session, act: Actor) -> tuple[str, ...]:
 
 @db.cached_query
 def _list_with_merged(session: Session, member_id: str) -> tuple[str, ...]:
-    found, frontier = [member_id], {member_id}
+    member_ids, frontier = [member_id], {member_id}
     while frontier:
         query = sa.select(Merged.member_id).where(Merged.into_id.in_(frontier))
-        frontier = set(session.scalars(query)).difference(found)
-        found += sorted(frontier)
-    return tuple(found)
+        frontier = set(session.scalars(query)).difference(member_ids)
+        member_ids += sorted(frontier)
+    return tuple(member_ids)
 
 
 def list_merged_entries(session: Session, act: Actor, *, member_id: str) -> tuple[MergedEntry, ...]:
@@ -93,7 +93,7 @@ def list_merged_entries(session: Session, act: Actor, *, member_id: str) -> tupl
 
 
 def plan_registry_merge(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
-    """Return what a merge would do with the duplicate *twin_id* and its people. Raises `NotFound`."""
+    """Preview the merge of the duplicate *twin_id* into the survivor *kept_id*. Raises `NotFound`."""
     duplicate, survivor = session.get(Member, twin_id), session.get(Member, kept_id)
     if duplicate is None or survivor is None or duplicate.is_supporter or survivor.is_supporter:
         raise NotFound

@@ -61,12 +61,12 @@ def _reading_key(reading: str) -> tuple[str, tuple[int, ...], tuple[int, ...]]:
     for form in _LEGAL_FORMS:
         if text != form and (text.startswith(form) or text.endswith(form)):
             text = text.removeprefix(form).removesuffix(form)
-    compared = list(iter_kana_sort_keys(text))
+    kana_keys = list(iter_kana_sort_keys(text))
     # JIS X 4061: break ties by voicing marks first, then by small kana.
     return (
-        "".join(s[0] for s in compared).casefold(),
-        tuple(s[2] for s in compared),
-        tuple(s[1] for s in compared),
+        "".join(key[0] for key in kana_keys).casefold(),
+        tuple(key[2] for key in kana_keys),
+        tuple(key[1] for key in kana_keys),
     )
 
 

@@ -13,10 +13,10 @@ from portal.members.models import Authority, Invitation, Member, Seat
 
 
 def _build_closed_filter(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
-    followed = sa.select(Invitation.follows_id).where(Invitation.follows_id.is_not(None))
+    replaced = sa.select(Invitation.follows_id).where(Invitation.follows_id.is_not(None))
     return (
         sa.func.coalesce(Invitation.answered_at, Invitation.expires_at) < before,
-        Invitation.id.not_in(followed),  # Keep an invitation until the one that replaced it is deleted.
+        Invitation.id.not_in(replaced),  # Keep an invitation until the one that replaced it is deleted.
     )
 
 
@@ -58,16 +58,16 @@ def erase_person(
     their title and authority are retained, because letters depend on them. The caller must check permissions,
     and the person must have no active seats.
     """
-    keys, lower = {address_key(email) for email in emails}, {email.lower() for email in emails}
+    keys, lowered = {address_key(email) for email in emails}, {email.lower() for email in emails}
     for row in _find_invitations(session, emails):
         if row.email_key in keys:
             row.email, row.email_key, row.name = instead, instead, name
-        if (row.named_email or "").lower() in lower:
+        if (row.named_email or "").lower() in lowered:
             row.named_email, row.named_name = instead, name
     if not signed:
         _anonymize_seats(session, person_id, name)
     session.execute(
-        sa.update(Member).where(sa.func.lower(Member.contact_email).in_(lower)).values(contact_email="")
+        sa.update(Member).where(sa.func.lower(Member.contact_email).in_(lowered)).values(contact_email="")
     )
     session.flush()
 

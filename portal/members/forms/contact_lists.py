@@ -122,7 +122,7 @@ def read_submitted_list(
     try:
         choices = read_import_choices(form, schema, saved)
         if previewed and file is None and not was_previewed:
-            # The text was edited. Rows and columns may have moved, but answers about words still hold.
+            # The text was edited. Rows and columns may have moved, but answers about unknown words apply.
             choices = replace(choices, answers=read_previous_choices(request.form, schema).answers)
         parsed = read(source, choices)
     except (ValidationError, ReadError) as error:

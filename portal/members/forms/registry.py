@@ -54,7 +54,10 @@ class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # WTForms has
 
 
 class MemberForm(Form):
-    """A member's entry. Field names match the columns of the members CSV file."""
+    """A member's entry. Field names match the columns of the members CSV file.
+
+    ``besides`` holds the IDs of the members with the same name that the user has been warned about.
+    """
 
     kind = SelectField(_l("Type"), choices=_KINDS)
     name_en = StringField(_l("Legal name (Latin script)"), [Length(max=200)])

@@ -40,7 +40,10 @@ MAX_SUGGESTION_LOOKUPS: Final = 50
 
 @dataclass(frozen=True)
 class PlannedInvitation:
-    """The preview of one line: the invitation it would create, and any errors that prevent it."""
+    """The preview of one line: the invitation it would create, and any errors that prevent it.
+
+    ``typed`` is the member's code or name as entered.
+    """
 
     line: int
     typed: str
@@ -103,9 +106,9 @@ def plan_invitations(
     """Validate each line without sending anything. *roles* and *language* are the defaults."""
     require_permission(act, Permission.member_import)
     registry = _MemberIndex(session)
-    seen: dict[tuple[str, str], int] = {}
+    first_lines: dict[tuple[str, str], int] = {}
     return InvitationPlan(
-        tuple(_plan_line(session, act, registry, line, roles, language, seen) for line in lines)
+        tuple(_plan_line(session, act, registry, line, roles, language, first_lines) for line in lines)
     )
 
 
@@ -116,26 +119,28 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
     line: InvitationLine,
     roles: Collection[Role],
     language: str | None,
-    seen: dict[tuple[str, str], int],
+    first_lines: dict[tuple[str, str], int],
 ) -> PlannedInvitation:
     problems = list(line.problems)
     is_known = fold_text(line.member) in registry.by_name
-    typed = line.member if is_known else line.member_name or line.member
-    member, lookup_error, suggestions = registry.find(typed) if typed else (None, None, ())
-    chosen = frozenset(roles) if line.roles is None else line.roles
+    member_text = line.member if is_known else line.member_name or line.member
+    member, lookup_error, suggestions = registry.find(member_text) if member_text else (None, None, ())
+    line_roles = frozenset(roles) if line.roles is None else line.roles
     problems += [lookup_error] if lookup_error else []
     if line.name and (problem := get_invitee_name_error(line.name)):
         problems.append(problem)
-    if not chosen or not chosen <= MEMBER_ROLES:
+    if not line_roles or not line_roles <= MEMBER_ROLES:
         problems.append(msg("Select at least one of the available roles."))
-    if problem := get_authority_error(chosen, line.authority):
+    if problem := get_authority_error(line_roles, line.authority):
         problems.append(problem)
     if member is not None and not problems:
         # The same company can appear once by code and once by name.
-        first = seen.setdefault((member.id, address_key(line.email)), line.line)
-        if first != line.line:
+        first_line = first_lines.setdefault((member.id, address_key(line.email)), line.line)
+        if first_line != line.line:
             value = f"{line.member}, {line.email}"
-            problems.append(msg("“%(value)s” already appears on line %(line)s.", value=value, line=first))
+            problems.append(
+                msg("“%(value)s” already appears on line %(line)s.", value=value, line=first_line)
+            )
         try:
             check_not_already_invited(session, act, line.email, member.id)
         except PortalError as error:
@@ -146,7 +151,7 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
         member,
         line.email,
         line.name,
-        chosen,
+        line_roles,
         line.title,
         line.language or language,
         line.authority,
@@ -231,20 +236,20 @@ class _MemberIndex:
             return None, message, tuple(member.slug or member.id for member in matches)
         return None, msg("Member “%(name)s” not found.", name=typed), self._suggest_names(typed)
 
-    def _suggest_names(self, typed: str) -> tuple[str, ...]:
+    def _suggest_names(self, text: str) -> tuple[str, ...]:
         self.lookup_count += 1
         if self.lookup_count > MAX_SUGGESTION_LOOKUPS:
             return ()
         # Match part of a name, in any script or variant character form.
-        terms = normalization.parse_search_query(typed[:200])
+        terms = normalization.parse_search_query(text[:200])
         query = sa.select(Member).where(
             Member.left_at.is_(None), db.search_condition(Member.search_key, terms or ((),))
         )
         matches = [
             member_view(row) for row in self.session.scalars(query.order_by(Member.id).limit(MAX_SUGGESTIONS))
         ]
-        near = get_close_matches(fold_text(typed)[:200], list(self.by_name), MAX_SUGGESTIONS, 0.6)
-        matches += [member for name in near for member in self.by_name[name]]
+        close_names = get_close_matches(fold_text(text)[:200], list(self.by_name), MAX_SUGGESTIONS, 0.6)
+        matches += [member for name in close_names for member in self.by_name[name]]
         views = {member.id: member for member in matches}
         return tuple(_format_suggestion(member) for member in views.values())[:MAX_SUGGESTIONS]
 

@@ -140,8 +140,8 @@ def read_invitation_table(source: bytes | str, choices: ImportChoices | None = N
     table = read_contacts(source, INVITATIONS_SCHEMA, choices)
     questions = _ask_about_unknown_words(table.rows, choices.answers if choices else {})
     answers = {question.key: question.answer for question in questions}
-    seen: dict[tuple[str, str], int] = {}
-    lines = tuple(_parse_line(row, answers, seen) for row in table.rows)
+    first_lines: dict[tuple[str, str], int] = {}
+    lines = tuple(_parse_line(row, answers, first_lines) for row in table.rows)
     report = replace(table.report, questions=(*table.report.questions, *questions))
     if lines:
         report = count_failures(report, sum(bool(line.problems) for line in lines))
@@ -199,7 +199,7 @@ def _ask_about_unknown_words(rows: Sequence[ContactRow], answers: Mapping[str, s
 
 
 def _parse_line(
-    row: ContactRow, answers: Mapping[str, str], seen: dict[tuple[str, str], int]
+    row: ContactRow, answers: Mapping[str, str], first_lines: dict[tuple[str, str], int]
 ) -> InvitationLine:
     values, problems = row.values, list(row.problems)
     roles, unknown = read_roles(values.get("roles", ""))
@@ -227,31 +227,31 @@ def _parse_line(
         language if language in LANGUAGES else None,
         member_name=values.get("member", "") if values.get("member_code") else "",
     )
-    return replace(line, problems=(*problems, *_get_recipient_errors(line, seen)))
+    return replace(line, problems=(*problems, *_get_recipient_errors(line, first_lines)))
 
 
-def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[LazyMessage]:
+def _get_recipient_errors(line: InvitationLine, first_lines: dict[tuple[str, str], int]) -> list[LazyMessage]:
     if not line.member:
         return [msg("Enter the member’s code, corporate number, LEI or exact name.")]
     if not line.email:
         return [msg("Enter the person’s email address.")]
     if problem := get_email_error(line.email):
         return [problem]
-    first = seen.setdefault((_normalize_key(line.member), address_key(line.email)), line.line)
-    if first == line.line:
+    first_line = first_lines.setdefault((_normalize_key(line.member), address_key(line.email)), line.line)
+    if first_line == line.line:
         return []
     value = f"{line.member}, {line.email}"
-    return [msg("“%(value)s” already appears on line %(line)s.", value=value, line=first)]
+    return [msg("“%(value)s” already appears on line %(line)s.", value=value, line=first_line)]
 
 
 @lru_cache(maxsize=1)
 def _get_roles_by_name() -> dict[str, Role]:
     """Return the member roles by identifier, former label and label in every supported language."""
-    words = {_normalize_key(role.value): role for role in MEMBER_ROLES}
-    words |= {_normalize_key(label): role for label, role in _FORMER_ROLE_LABELS.items()}
+    roles = {_normalize_key(role.value): role for role in MEMBER_ROLES}
+    roles |= {_normalize_key(label): role for label, role in _FORMER_ROLE_LABELS.items()}
     for role in MEMBER_ROLES:
-        words |= {_normalize_key(ROLE_LABELS[role][0].render(language)): role for language in LANGUAGES}
-    return words
+        roles |= {_normalize_key(ROLE_LABELS[role][0].render(language)): role for language in LANGUAGES}
+    return roles
 
 
 def read_roles(text: str) -> tuple[frozenset[Role] | None, tuple[str, ...]]:

@@ -34,8 +34,8 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
     Raises `ValidationError` for an invalid email address or the current holder's, and `Conflict` if a
     handover is already pending.
     """
-    about = step_up_binding_with_input(step_up_binding(HANDOVER_BINDING, seat_id), [email])
-    row = lock_managed_seat(session, act, Permission.seat_manage, seat_id, about)
+    binding = step_up_binding_with_input(step_up_binding(HANDOVER_BINDING, seat_id), [email])
+    row = lock_managed_seat(session, act, Permission.seat_manage, seat_id, binding)
     current = load_seat(session, seat_id)
     if address_key(email) == address_key(current.email):
         raise ValidationError(
@@ -43,7 +43,7 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
         )
     if get_pending_successor(session, act, seat_id=seat_id) is not None:
         raise Conflict(msg("A successor has already been invited. Revoke that invitation first."))
-    sent = create_invitation(
+    invitation = create_invitation(
         session,
         act,
         email=email,
@@ -54,8 +54,8 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
         by_staff=act.is_staff,
         instead_of=row.id,
     )
-    log.append(session, act, "members:seat:handed", row.id, {"invitation": sent.id})
-    return sent
+    log.append(session, act, "members:seat:handed", row.id, {"invitation": invitation.id})
+    return invitation
 
 
 def get_pending_successor(session: Session, act: Actor, *, seat_id: str) -> str | None:

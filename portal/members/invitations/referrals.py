@@ -73,8 +73,8 @@ def invite_referred_colleague(session: Session, act: Actor, *, invitation_id: st
     colleague.
     """
     referred_email = session.scalar(sa.select(Invitation.named_email).where(Invitation.id == invitation_id))
-    about = step_up_binding(*get_referral_binding_parts(invitation_id, referred_email or ""))
-    row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, about)
+    binding = step_up_binding(*get_referral_binding_parts(invitation_id, referred_email or ""))
+    row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, binding)
     if row.state is not InvitationState.redirected or row.settled_at is not None:
         raise Conflict(msg("The response to this invitation has already been handled."))
     view = create_invitation(

@@ -49,8 +49,8 @@ def list_due_invitation_reminders(session: Session, act: Actor) -> tuple[str, ..
     rows = [row for row in session.scalars(query.order_by(Invitation.id)) if _is_due(row, days, act.at)]
     keys = {row.id: message_key(row.id, row.sendings) for row in rows}
     # A reminder is pointless if the last email bounced or is still queued.
-    sent = outbox.get_message_statuses(session, keys=keys.values())
-    return tuple(id_ for id_, key in keys.items() if key in sent and sent[key].state == "sent")
+    statuses = outbox.get_message_statuses(session, keys=keys.values())
+    return tuple(id_ for id_, key in keys.items() if key in statuses and statuses[key].state == "sent")
 
 
 def _is_due(row: Invitation, days: tuple[int, ...], at: datetime) -> bool:
@@ -121,8 +121,8 @@ def correct_invitation_email(
     The association's vouching carries over only if staff make the correction. Otherwise a manager could
     redirect a vouched authority to their own mailbox. Requires a step-up for this invitation and address.
     """
-    about = step_up_binding_with_input(step_up_binding(ADDRESS_CORRECTION_BINDING, invitation_id), [email])
-    row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, about)
+    binding = step_up_binding_with_input(step_up_binding(ADDRESS_CORRECTION_BINDING, invitation_id), [email])
+    row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, binding)
     if address_key(email) == row.email_key:
         raise ValidationError(
             [

@@ -20,10 +20,10 @@ LAST_DAY: Final = 13
 
 def get_invitation_reminder_days(settings: Mapping[str, Any]) -> tuple[int, ...]:
     """Return the invitation reminder days, ascending. Empty means no reminders."""
-    chosen = settings.get(SETTING)
-    if not isinstance(chosen, list):
+    configured = settings.get(SETTING)
+    if not isinstance(configured, list):
         return DEFAULT_REMINDER_DAYS
-    return tuple(sorted({day for day in chosen if isinstance(day, int) and 1 <= day <= LAST_DAY}))
+    return tuple(sorted({day for day in configured if isinstance(day, int) and 1 <= day <= LAST_DAY}))
 
 
 def parse_reminder_days(text: str, last: int = LAST_DAY) -> tuple[tuple[int, ...], LazyMessage | None]:

@@ -211,7 +211,7 @@ def insert_invitation(
 ) -> tuple[Invitation, str]:
     """Store an invitation without emailing it, and return it with its token. Private to this package."""
     association = session.get(Association, 1)
-    chosen = language or (association.language if association else SOURCE_LANGUAGE)
+    preferred = language or (association.language if association else SOURCE_LANGUAGE)
     token = secrets.token_urlsafe(32)
     row = Invitation(
         id=new_id(),
@@ -219,7 +219,7 @@ def insert_invitation(
         email=email.strip(),
         email_key=address_key(email),
         name=name.strip(),
-        language=chosen if chosen in LANGUAGES else SOURCE_LANGUAGE,
+        language=preferred if preferred in LANGUAGES else SOURCE_LANGUAGE,
         roles=sorted(role.value for role in roles),
         title={key: text for key, text in title.items() if text},
         authority=authority.strip(),

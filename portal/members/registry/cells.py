@@ -86,7 +86,7 @@ def find_member_country(text: str) -> str | None:
     """Return the code of the present-day country that *text* names, or None."""
     codes = get_member_country_codes()
     code = _fold(text).upper()
-    return code if code in codes else found if (found := find_country(text)) in codes else None
+    return code if code in codes else country if (country := find_country(text)) in codes else None
 
 
 def find_kind(text: str) -> str | None:

@@ -205,11 +205,11 @@ def _find_conflicts(
     lines: Sequence[ImportLine], members_by_key: _MembersByKey
 ) -> Iterator[tuple[int, FieldError]]:
     """Yield the errors that appear only when the file is compared with the registry, with their lines."""
-    first: dict[str, int] = {}
+    first_lines: dict[str, int] = {}
     for import_line in lines:
         number, member = import_line.line, import_line.member
-        if member and first.setdefault(member.id, number) != number:
-            message = msg("This member already appears on line %(line)s.", line=first[member.id])
+        if member and first_lines.setdefault(member.id, number) != number:
+            message = msg("This member already appears on line %(line)s.", line=first_lines[member.id])
             yield number, FieldError(f"line {number}", message)
         if not import_line.changes:
             continue

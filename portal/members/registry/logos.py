@@ -51,7 +51,7 @@ def set_member_logo(
 def find_logo_file(session: Session, member_id: str, drawn: str | None = None) -> str:
     """Return the file digest of a member's logo. The caller must check access.
 
-    Raises `NotFound` if there is none, or if it is no longer the image *drawn* that a page referred to.
+    Raises `NotFound` if there is none, or if its image digest is no longer *drawn*, which a page referred to.
     """
     logo = load_member(session, member_id).logo
     if logo is None or drawn not in {None, logo["drawn"]}:

@@ -28,7 +28,7 @@ def check_printable(line: str) -> LazyMessage | None:
 
 
 def count_printed_lines(lines: Iterable[str]) -> int:
-    """Return the most lines that these printable texts take in an address block."""
+    """Return the maximum number of lines that these printable texts take in an address block."""
     bold = get_serif_family("ja", bold=True)
     return sum(len(wrap_to_width(line, bold, _FONT_SIZE, _BLOCK_WIDTH)) for line in lines)
 

@@ -394,9 +394,9 @@ def member_names(session: Session, member_ids: Iterable[str]) -> Mapping[str, Ma
 def find_by_slug(session: Session, slugs: Iterable[str]) -> Mapping[str, str]:
     """Return member IDs by the association's own codes, omitting unknown codes."""
     # A merged entry's code resolves to the surviving entry.
-    into = sa.func.coalesce(Merged.into_id, Member.id)
+    current_id = sa.func.coalesce(Merged.into_id, Member.id)
     rows = session.execute(
-        sa.select(Member.slug, into)
+        sa.select(Member.slug, current_id)
         .outerjoin(Merged, Merged.member_id == Member.id)
         .where(Member.slug.in_(list(slugs)))
     )

@@ -150,7 +150,7 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
 
 def _get_heading(table: MappedTable, key: str) -> str:
     """Return the heading of a field's column. A table with one column of names has both languages in it."""
-    return table.heading(next(found for found in (key, *cells.NAME_FIELDS) if found in table.cells))
+    return table.heading(next(name for name in (key, *cells.NAME_FIELDS) if name in table.cells))
 
 
 def _ask_about_unknown_words(table: MappedTable, answers: Mapping[str, str]) -> Iterator[Question]:
@@ -196,8 +196,8 @@ def _find_duplicates(
         ("lei", row.lei),
         ("name_ja" if "ja" in row.names else "name_en", name),
     ):
-        if value and (first := seen.setdefault((key, value), line)) != line:
-            yield key, msg("“%(value)s” already appears on line %(line)s.", value=value, line=first)
+        if value and (first_line := seen.setdefault((key, value), line)) != line:
+            yield key, msg("“%(value)s” already appears on line %(line)s.", value=value, line=first_line)
 
 
 # --- Column mapping. Rosters mix companies with contact people, so "Name" and フリガナ can be either ---

@@ -246,9 +246,9 @@ def withdraw_authority(session: Session, act: Actor, *, claim_id: str, reason: s
 
 
 def _lock_for_decision(
-    session: Session, act: Actor, claim_id: str, shown: str
+    session: Session, act: Actor, claim_id: str, shown_digest: str
 ) -> tuple[Authority, Seat, ClaimView]:
-    claim, row = _lock_claim(session, act, Permission.authority_verify, claim_id, shown)
+    claim, row = _lock_claim(session, act, Permission.authority_verify, claim_id, shown_digest)
     view = claim_view(session, claim)
     _require_other_person(act, view.seat)
     if claim.claimed_by is not None and claim.claimed_by == act.person_id:
@@ -260,7 +260,7 @@ def _lock_for_decision(
                 "submit it."
             )
         )
-    if shown != view.digest:
+    if shown_digest != view.digest:
         raise StaleDataError(msg("The request has changed since you opened it. Review it again."))
     return claim, row, view
 

@@ -31,7 +31,8 @@ def notify_claim_outcome(
 ) -> None:
     """Notify the seat's holder and the member's managers of a claim's outcome.
 
-    A question goes to the holder only if there is no manager.
+    *what* is the event, and *about* is as in `notify_verifiers`. A question goes to the holder only if there
+    is no manager.
     """
     recipients = [*_list_managers(session, claim.seat.member_id), claim.seat]
     if what == "asked":

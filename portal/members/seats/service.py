@@ -163,10 +163,10 @@ def seat_for_session(session: Session, person_id: str, seat_id: str | None) -> t
     the user could then act for another company unknowingly.
     """
     seats = list_person_seats(session, person_id)
-    chosen = next((seat for seat in seats if seat.id == seat_id), None)
+    selected = next((seat for seat in seats if seat.id == seat_id), None)
     if seat_id is None and len(seats) == 1:
-        chosen = seats[0]
-    return chosen, len(seats)
+        selected = seats[0]
+    return selected, len(seats)
 
 
 def load_seat(session: Session, seat_id: str) -> SeatView:
@@ -371,10 +371,10 @@ def grant_roles(
 
     Removing a binding role withdraws its authority, so regaining the role requires a new claim.
     """
-    about = step_up_binding_with_input(
+    binding = step_up_binding_with_input(
         step_up_binding(CHANGE_ROLES_BINDING, seat_id), [role.value for role in roles]
     )
-    row = lock_managed_seat(session, act, Permission.seat_manage, seat_id, about)
+    row = lock_managed_seat(session, act, Permission.seat_manage, seat_id, binding)
     old_roles = {Role(role) for role in row.roles}
     added_roles = set(roles) - old_roles
     check_roles(act, row.member_id, roles, for_self=bool(added_roles) and row.person_id == act.person_id)
@@ -428,11 +428,11 @@ def lock_managed_seat(session: Session, act: Actor, permission: Permission, seat
 
     Permissions are checked before anything about the seat is revealed. *about* is the step-up binding.
     """
-    member_id = session.execute(sa.select(Seat.member_id).where(Seat.id == seat_id)).first()
-    if member_id is None:
+    owner = session.execute(sa.select(Seat.member_id).where(Seat.id == seat_id)).first()
+    if owner is None:
         raise NotFound
-    require_seat_permission(act, permission, member_id[0], about)
-    require_administrator(act, member_id[0])
+    require_seat_permission(act, permission, owner[0], about)
+    require_administrator(act, owner[0])
     row = db.lock_row(session, Seat, seat_id)
     if row.ended_at is not None:
         raise Conflict(msg("This user has been removed."))

@@ -142,14 +142,14 @@ def _invite_officer(session: Session, admin: Actor, answers: SetupAnswers) -> No
 
 def _get_answer_errors(answers: SetupAnswers) -> list[FieldError]:
     """Return all errors at once, because the password must be typed again after each attempt."""
-    choose = msg("Select an option from the list.")
+    invalid_option = msg("Select an option from the list.")
     errors = {
         "name": get_invitee_name_error(answers.name),
         "email": get_email_error(answers.email),
         "password": get_password_error(answers.password, (answers.email, answers.name)),
         "association": None if answers.association.strip() else msg("Enter the association’s name."),
-        "language": None if answers.language in LANGUAGES else choose,
-        "timezone": None if answers.timezone in list_time_zones() else choose,
+        "language": None if answers.language in LANGUAGES else invalid_option,
+        "timezone": None if answers.timezone in list_time_zones() else invalid_option,
         **_get_officer_errors(answers),
     }
     return [FieldError(name, message) for name, message in errors.items() if message is not None]
