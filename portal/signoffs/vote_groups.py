@@ -70,13 +70,13 @@ def is_before_numbering(signoff: Any) -> sa.ColumnElement[bool]:
 
 def join_answers(query: sa.Select[Any], round_id: str, member_id: Any) -> sa.Select[Any]:
     """Outer-join *query* to the latest sign-off, and its reservation, of the member in column *member_id*."""
-    own = aliased(Signoff)
+    answer = aliased(Signoff)
     latest = (
-        sa.select(own.sequence)
-        .where(own.round_id == round_id, own.member_id == member_id, is_before_numbering(own))
-        .order_by(own.sequence.desc())
+        sa.select(answer.sequence)
+        .where(answer.round_id == round_id, answer.member_id == member_id, is_before_numbering(answer))
+        .order_by(answer.sequence.desc())
         .limit(1)
-        .correlate_except(own)
+        .correlate_except(answer)
         .scalar_subquery()
     )
     is_latest = sa.and_(
@@ -120,13 +120,13 @@ def _query_groups(round_id: str, named: tuple[str, ...]) -> sa.Executable:
     answers = select_roll_answers(
         round_id, RollEntry.member_id, RollEntry.weight, RollEntry.category, is_named
     )
-    member_id, weight, *shared = db.fenced_subquery(answers).c
+    member_id, weight, *group_keys = db.fenced_subquery(answers).c
     return sa.select(
         sa.func.min(member_id).label("member_id"),
         sa.func.count().label("members"),
         sa.func.sum(weight).label("weight"),
-        *shared,
-    ).group_by(*shared)
+        *group_keys,
+    ).group_by(*group_keys)
 
 
 @db.prepared_query
@@ -148,8 +148,8 @@ def _query_history(round_id: str) -> sa.Executable:
 
 
 def _list_groups(session: Session, row: Round) -> Sequence[Any]:
-    named = tuple(sorted(list_named_members(row.rule)))
-    return _query_groups(session, row.id, named or ("",))  # An empty tuple would select nothing.
+    named_ids = tuple(sorted(list_named_members(row.rule)))
+    return _query_groups(session, row.id, named_ids or ("",))  # An empty tuple would select nothing.
 
 
 def load_vote_groups(

@@ -60,6 +60,8 @@ class TaskView:
     """A background task and its progress.
 
     Times are UTC. ``step`` is zero-based; ``done`` and ``total`` (None if unknown) count within that step.
+    ``said`` is the result message, and ``onward`` the link shown with it. ``tells`` means that the user may
+    be emailed when the task ends.
     """
 
     id: str

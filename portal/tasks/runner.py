@@ -64,6 +64,8 @@ class TaskProgress:
 
     Progress is saved about once a second in a short transaction of its own, so never call this inside a
     transaction. Raises `TaskStopped` if this worker no longer owns the task.
+
+    *where* maps columns of `Task` to the values that select the tasks to update. *at* is the start time.
     """
 
     def __init__(self, where: Mapping[str, Any], at: datetime) -> None:
@@ -190,18 +192,18 @@ def _restore_actor(row: Task, act: Actor) -> Actor:
 
     Step-up authentication is not carried over: it was valid for the original request only.
     """
-    asker = row.asker
+    requester = row.asker
     return Actor(
         at=act.at,
         person_id=row.person_id,
-        person_name=asker["person_name"],
+        person_name=requester["person_name"],
         member_id=row.member_id,
-        roles=frozenset(Role(role) for role in asker["roles"]),
-        language=asker["language"],
-        address=asker["address"],
-        user_agent=asker["user_agent"],
-        request_id=asker["request_id"],
-        authority=asker["authority"],
+        roles=frozenset(Role(role) for role in requester["roles"]),
+        language=requester["language"],
+        address=requester["address"],
+        user_agent=requester["user_agent"],
+        request_id=requester["request_id"],
+        authority=requester["authority"],
     )
 
 
@@ -281,21 +283,21 @@ def clean_up_tasks(act: Actor, files: TempFileStore, *, kept: timedelta) -> None
 
 def has_expired_tasks(session: Session, act: Actor, *, kept: timedelta) -> bool:
     """Return True if `clean_up_tasks` may have something to delete. This is a read-only probe."""
-    past = Task.ended_at < act.at - min(kept, INPUT_RETENTION)
-    return session.scalar(sa.select(Task.id).where(past).limit(1)) is not None
+    is_expired = Task.ended_at < act.at - min(kept, INPUT_RETENTION)
+    return session.scalar(sa.select(Task.id).where(is_expired).limit(1)) is not None
 
 
-def _list_expired_files(session: Session, act: Actor, kept: timedelta) -> tuple[str, ...]:
+def _list_expired_files(session: Session, act: Actor, retention: timedelta) -> tuple[str, ...]:
     """Return the digests of files that have expired for every task that refers to them."""
     expired, needed = set[str | None](), set[str | None]()
-    for column, period in ((Task.given, INPUT_RETENTION), (Task.file_digest, kept)):
+    for column, period in ((Task.given, INPUT_RETENTION), (Task.file_digest, retention)):
         for digest, ended_at in session.execute(sa.select(column, Task.ended_at).where(column.is_not(None))):
             (expired if ended_at is not None and ended_at < act.at - period else needed).add(digest)
     return tuple(sorted(digest for digest in expired - needed if digest))
 
 
-def _purge_tasks(session: Session, act: Actor, kept: timedelta) -> None:
+def _purge_tasks(session: Session, act: Actor, retention: timedelta) -> None:
     session.execute(sa.delete(Task).where(Task.ended_at < act.at - TASK_RETENTION))
     # Clear the reference, or the deleted file would be offered again if the retention period were extended.
-    removed = Task.ended_at < act.at - kept, Task.file_digest.is_not(None)
-    session.execute(sa.update(Task).where(*removed).values(file_digest=None))
+    conditions = Task.ended_at < act.at - retention, Task.file_digest.is_not(None)
+    session.execute(sa.update(Task).where(*conditions).values(file_digest=None))

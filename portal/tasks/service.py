@@ -90,7 +90,8 @@ def enqueue_task(
     """Enqueue a task for the acting person and return its ID.
 
     The caller must check permissions. The call is idempotent: if this person has an unfinished task with the
-    same *key*, its ID is returned. *given* is the digest of the temporary file that the task reads.
+    same *key*, its ID is returned. *given* is the digest of the temporary file that the task reads, and
+    *onward* the link shown when it has finished.
     """
     key = key if len(key) <= MAX_TASK_KEY_LENGTH else digest_of(key)
     existing = _find_open_task(session, act, key)
@@ -147,7 +148,7 @@ def _build_task(
     payload: Mapping[str, Any],
     onward: NextLink | None,
 ) -> Task:
-    asker = {
+    requester = {
         "person_name": act.person_name,
         "roles": sorted(role.value for role in act.roles),
         "language": act.language,
@@ -157,14 +158,14 @@ def _build_task(
         "authority": act.authority,
     }
     if act.grant is not None:
-        asker["campaign_id"] = act.grant.campaign_id
+        requester["campaign_id"] = act.grant.campaign_id
     return Task(
         id=new_id(),
         kind=kind,
         key=key,
         person_id=act.person_id,
         member_id=act.member_id,
-        asker=asker,
+        asker=requester,
         title=title.as_json(),
         steps=[step.as_json() for step in steps],
         payload=dict(payload),
@@ -180,10 +181,10 @@ def _build_task(
 # --- The user's own tasks ---
 
 
-def _get_own_row(session: Session, act: Actor, errand_id: str, *, lock: bool = False) -> Task:
+def _get_own_row(session: Session, act: Actor, task_id: str, *, lock: bool = False) -> Task:
     """Return the task if this person started it for the same company. Staff have no wider access."""
     require_permission(act, Permission.errand_use)
-    row = db.lock_row(session, Task, errand_id) if lock else session.get(Task, errand_id)
+    row = db.lock_row(session, Task, task_id) if lock else session.get(Task, task_id)
     owner = None if row is None else (row.person_id, row.member_id)
     if row is None or act.person_id is None or owner != (act.person_id, act.member_id):
         raise NotFound

@@ -55,11 +55,11 @@ def public(
 
 
 def _make_route_decorator(
-    bp: Blueprint, rule: str, access: Permission | str, methods: Sequence[str], most_bytes: int | None
+    bp: Blueprint, rule: str, access: Permission | str, methods: Sequence[str], max_bytes: int | None
 ) -> Callable[[View], View]:
     def register(view: View) -> View:
         view.access = access  # type: ignore[attr-defined]  # read by check_access and the application-wide tests
-        view.most_bytes = most_bytes  # type: ignore[attr-defined]  # read by reject_malformed_request
+        view.most_bytes = max_bytes  # type: ignore[attr-defined]  # read by reject_malformed_request
         bp.add_url_rule(rule, endpoint=view.__name__.rstrip("_"), view_func=view, methods=list(methods))
         return view
 

@@ -1,7 +1,8 @@
 """The code sessions that a browser's cookie holds, so that several letters can be signed side by side.
 
-An entry only says which token to try at a URL, and which link leads back when its session has ended. What a
-token may do is decided from the database on every request.
+A code session is one opened with an emailed code. An entry only records which token to try at a URL, and
+which link leads back when its session has ended. What a token may do is decided from the database on every
+request.
 """
 
 from __future__ import annotations

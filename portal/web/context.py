@@ -138,12 +138,12 @@ def reset_language() -> None:
 @contextmanager
 def override_language(tag: str) -> Iterator[None]:
     """Override the page's language with *tag* inside the ``with`` block."""
-    before, g.language = current_language(), tag
+    previous, g.language = current_language(), tag
     try:
         with force_locale(tag.replace("-", "_")):
             yield
     finally:
-        g.language = before
+        g.language = previous
 
 
 def current_actor() -> Actor:

@@ -35,11 +35,11 @@ class _LimitedFormParser(FormDataParser):
     ) -> Any:
         """Return the stream, the fields and the files. Raises `RequestEntityTooLarge` or `BadRequest`."""
         if mimetype != _URLENCODED:
-            rest, form, files = super().parse(stream, mimetype, content_length, options)
+            body_stream, form, files = super().parse(stream, mimetype, content_length, options)
             # RFC 7578 §4.2: every part has a name.
             if not all(isinstance(name, str) for name in (*form, *files)):
                 raise BadRequest
-            return rest, form, files
+            return body_stream, form, files
         max_bytes = self.max_form_memory_size
         # Percent-encoding can triple the size.
         if max_bytes is not None and (content_length or 0) > 3 * max_bytes:

@@ -63,14 +63,14 @@ class ImportPreview:
     def state(self) -> str:
         """The value of `STATE_FIELD`."""
         report = self.report
-        shown = ImportChoices(
+        previewed = ImportChoices(
             report.file,
             report.header_row,
             dict(enumerate(report.fields)),
             answers={question.key: question.answer for question in report.questions},
         )
-        chosen = replace(self.choices, saved_columns={})
-        return json.dumps([choices_to_json(chosen), choices_to_json(shown)], separators=(",", ":"))
+        user_choices = replace(self.choices, saved_columns={})
+        return json.dumps([choices_to_json(user_choices), choices_to_json(previewed)], separators=(",", ":"))
 
     @cached_property
     def skipped_groups(self) -> Sequence[SkippedRange]:
@@ -92,8 +92,8 @@ class ImportPreview:
     @property
     def sheets(self) -> Options:
         """The selectable sheets, and those that can be read together."""
-        together = SHEET_SEPARATOR.join(self.report.matching_sheets)
-        names = dict.fromkeys((*self.report.sheets, together, self.report.file.sheet))
+        combined = SHEET_SEPARATOR.join(self.report.matching_sheets)
+        names = dict.fromkeys((*self.report.sheets, combined, self.report.file.sheet))
         return [(name, name.replace(SHEET_SEPARATOR, " + ")) for name in names if name]
 
     @property
@@ -148,31 +148,31 @@ def read_import_choices(
     the form's own, for pages that store their preview. Raise `ValidationError` if two columns are mapped to
     the same field.
     """
-    chosen, shown = _parse_state(state or form.get(STATE_FIELD, ""), schema)
-    answers = dict(chosen.answers)
-    for index, key in enumerate(shown.answers):
+    choices, previewed = _parse_state(state or form.get(STATE_FIELD, ""), schema)
+    answers = dict(choices.answers)
+    for index, key in enumerate(previewed.answers):
         if (answer := form.get(f"answer-{index}")) is not None:
             answers[key] = answer
     answers = {key: answer for key, answer in answers.items() if answer}
-    chosen = replace(chosen, saved_columns=saved_columns or {}, answers=answers)
-    if SETTINGS_FIELD in form and UPDATE_FIELD not in form and not _differs(form, shown):
-        return chosen  # Untouched controls must not turn detected columns into the user's own choices.
+    choices = replace(choices, saved_columns=saved_columns or {}, answers=answers)
+    if SETTINGS_FIELD in form and UPDATE_FIELD not in form and not _differs(form, previewed):
+        return choices  # Untouched controls must not turn detected columns into the user's own choices.
 
     changes = {
         name: form[name]
         for name in ("encoding", "separator", "sheet")
-        if name in form and form[name] != getattr(shown.file, name)
+        if name in form and form[name] != getattr(previewed.file, name)
     }
     if changes:  # The rows and columns may be different ones now, so detect them again.
-        return ImportChoices(replace(chosen.file, **changes), saved_columns=chosen.saved_columns)
+        return ImportChoices(replace(choices.file, **changes), saved_columns=choices.saved_columns)
     # A row or column index only means something on the sheet that was shown.
-    file = replace(chosen.file, sheet=shown.file.sheet)
-    if form.get("head") in _HEADER_ROWS and int(form["head"]) != shown.header_row:
-        return replace(chosen, file=file, header_row=int(form["head"]), columns=None)
-    if shown.columns and any(f"column-{position}" in form for position in shown.columns):
-        columns = _parse_columns(form, schema, shown.columns)
-        return replace(chosen, file=file, header_row=shown.header_row, columns=columns)
-    return chosen
+    file = replace(choices.file, sheet=previewed.file.sheet)
+    if form.get("head") in _HEADER_ROWS and int(form["head"]) != previewed.header_row:
+        return replace(choices, file=file, header_row=int(form["head"]), columns=None)
+    if previewed.columns and any(f"column-{position}" in form for position in previewed.columns):
+        columns = _parse_columns(form, schema, previewed.columns)
+        return replace(choices, file=file, header_row=previewed.header_row, columns=columns)
+    return choices
 
 
 def has_changed_settings(form: Mapping[str, str], schema: TableSchema) -> bool:
@@ -182,13 +182,13 @@ def has_changed_settings(form: Mapping[str, str], schema: TableSchema) -> bool:
     return _differs(form, _parse_state(form.get(STATE_FIELD, ""), schema)[1])
 
 
-def _differs(form: Mapping[str, str], shown: ImportChoices) -> bool:
+def _differs(form: Mapping[str, str], previewed: ImportChoices) -> bool:
     values = {
-        "sheet": shown.file.sheet,
-        "encoding": shown.file.encoding,
-        "separator": shown.file.separator,
-        "head": str(shown.header_row),
-        **{f"column-{position}": key or "" for position, key in (shown.columns or {}).items()},
+        "sheet": previewed.file.sheet,
+        "encoding": previewed.file.encoding,
+        "separator": previewed.file.separator,
+        "head": str(previewed.header_row),
+        **{f"column-{position}": key or "" for position, key in (previewed.columns or {}).items()},
     }
     return any(form.get(name, value) != value for name, value in values.items())
 
@@ -215,24 +215,24 @@ def get_chosen_columns(report: ImportReport, choices: ImportChoices) -> dict[str
 def _parse_state(text: str, schema: TableSchema) -> tuple[ImportChoices, ImportChoices]:
     """Return the user's choices and the values that the preview showed. A malformed state is ignored."""
     try:
-        chosen, shown = map(choices_from_json, json.loads(text))
+        choices, previewed = map(choices_from_json, json.loads(text))
     except (ValueError, TypeError, RecursionError):
         return ImportChoices(), ImportChoices(ReadOptions(), -1)
-    if not set((chosen.columns or {}).values()) <= {None, *(entry.key for entry in schema.fields)}:
-        chosen = replace(chosen, columns=None)
-    return chosen, shown
+    if not set((choices.columns or {}).values()) <= {None, *(entry.key for entry in schema.fields)}:
+        choices = replace(choices, columns=None)
+    return choices, previewed
 
 
 def _parse_columns(
-    form: Mapping[str, str], schema: TableSchema, shown: Mapping[int, str | None]
+    form: Mapping[str, str], schema: TableSchema, previewed: Mapping[int, str | None]
 ) -> dict[int, str | None]:
     labels = {entry.key: entry.label for entry in schema.fields}
-    single = {entry.key for entry in schema.fields if not entry.repeats}
+    single_keys = {entry.key for entry in schema.fields if not entry.repeats}
     columns: dict[int, str | None] = {}
     problems = []
-    for position in shown:
+    for position in previewed:
         key = form.get(f"column-{position}", "")
-        if key in single and key in columns.values():
+        if key in single_keys and key in columns.values():
             message = msg("Select “%(field)s” for one column only.", field=labels[key])
             problems.append(FieldError(f"column-{position}", message))
         columns[position] = key if key in labels else None

@@ -81,11 +81,11 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
 @sets_preference
 def switch() -> ResponseReturnValue:
     """Switch the language. The choice is saved in the user's account, or in the session if anonymous."""
-    chosen = request.form.get("language", "")
-    if chosen in LANGUAGES and current_user.is_authenticated:
-        get_hooks().save_language(current_actor(), chosen)
-    elif chosen in LANGUAGES:
-        session["language"] = chosen
+    language = request.form.get("language", "")
+    if language in LANGUAGES and current_user.is_authenticated:
+        get_hooks().save_language(current_actor(), language)
+    elif language in LANGUAGES:
+        session["language"] = language
     return redirect(validate_local_path(request.form.get("next")) or url_for("desk.home"), 303)
 
 

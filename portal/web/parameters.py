@@ -40,4 +40,4 @@ def validate_local_path(target: str | None) -> str | None:
     """Return *target* if it is a local path, else None. Prevents open redirects to another host."""
     if not target or not target.startswith("/") or target.startswith(("//", "/\\")):
         return None
-    return None if any(unicodedata.category(c) == "Cc" or c == "\\" for c in target) else target
+    return None if any(unicodedata.category(char) == "Cc" or char == "\\" for char in target) else target

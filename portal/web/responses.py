@@ -125,15 +125,15 @@ def wants_json() -> bool:
 
 
 def _build_error_response(
-    status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ...] = ()
+    status: int, code: str, message: LazyMessage, problems: tuple[Any, ...] = ()
 ) -> ResponseReturnValue:
     # URLs cannot be built for an invalid host, so no page can be rendered.
     if isinstance(request.routing_exception, BadHost):
-        return Response(str(sentence), status, mimetype="text/plain")
+        return Response(str(message), status, mimetype="text/plain")
     try:
-        return _render_error(status, code, sentence, problems)
+        return _render_error(status, code, message, problems)
     except (DatabaseBusyError, SQLAlchemyError):  # The page header queries the signed-in user.
-        return _render_fallback_page(_get_error_heading(status, code), sentence), status
+        return _render_fallback_page(_get_error_heading(status, code), message), status
 
 
 def _get_error_heading(status: int, code: str) -> LazyMessage:
@@ -143,9 +143,9 @@ def _get_error_heading(status: int, code: str) -> LazyMessage:
 
 
 def _render_error(
-    status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ...]
+    status: int, code: str, message: LazyMessage, problems: tuple[Any, ...]
 ) -> ResponseReturnValue:
-    text = sentence.render(current_language())
+    text = message.render(current_language())
     if wants_json():
         # RFC 9457
         body = {
@@ -156,7 +156,8 @@ def _render_error(
         }
         if problems:
             body["problems"] = [
-                {"where": str(p.where), "what": p.sentence.render(current_language())} for p in problems
+                {"where": str(problem.where), "what": problem.sentence.render(current_language())}
+                for problem in problems
             ]
         response = jsonify(body)
         response.mimetype = "application/problem+json"
@@ -179,7 +180,7 @@ def handle_portal_error(error: PortalError) -> ResponseReturnValue:
     return add_retry_after(_build_error_response(error.status, error.code, error.sentence, problems), error)
 
 
-def _render_fallback_page(heading: LazyMessage, sentence: LazyMessage) -> str:
+def _render_fallback_page(heading: LazyMessage, message: LazyMessage) -> str:
     """Render an error page, including the user's input, without using the database."""
     page_language, form = (
         g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE_LANGUAGE,
@@ -188,7 +189,7 @@ def _render_fallback_page(heading: LazyMessage, sentence: LazyMessage) -> str:
     return current_app.jinja_env.get_template("bare.html").render(
         page_language=page_language,
         heading=heading.render(page_language),
-        message=sentence.render(page_language),
+        message=message.render(page_language),
         you_typed=msg("Your input").render(page_language),
         unlabelled=msg("You typed").render(page_language),
         typed=form.filled_fields if form else (),
@@ -211,8 +212,8 @@ def add_retry_after(answer: ResponseReturnValue, refusal: PortalError | None) ->
 def handle_http_error(error: HTTPException) -> ResponseReturnValue:
     """Handle an error raised by Flask or Werkzeug with an error page or a problem+json response."""
     if isinstance(error, CSRFError):
-        sentence = msg("This form has expired. Go back, reload the page and try again.")
-        return _build_error_response(400, "form-expired", sentence)
+        message = msg("This form has expired. Go back, reload the page and try again.")
+        return _build_error_response(400, "form-expired", message)
     status = error.code or 500
     if status < 400:
         return error.get_response()  # A redirect raised by Werkzeug.
@@ -274,10 +275,10 @@ def _compress_response(response: Response) -> Response:
     if len(body) < _MIN_COMPRESS_BYTES:
         return response
     padding = secrets.token_urlsafe(100)[: 1 + secrets.randbelow(100)]
-    packed = io.BytesIO()
-    with gzip.GzipFile(filename=padding, mode="wb", fileobj=packed, compresslevel=6, mtime=0) as file:
+    buffer = io.BytesIO()
+    with gzip.GzipFile(filename=padding, mode="wb", fileobj=buffer, compresslevel=6, mtime=0) as file:
         file.write(body)
-    response.set_data(packed.getvalue())
+    response.set_data(buffer.getvalue())
     response.headers["Content-Encoding"] = "gzip"
     return response
 

@@ -28,7 +28,10 @@ def _get_view_args() -> Mapping[str, Any]:
 
 @dataclass(frozen=True)
 class TableListing:
-    """The template context of a sortable table. ``kept`` holds the URL's unrelated query parameters."""
+    """The template context of a sortable table.
+
+    ``kept`` holds the URL's unrelated query parameters, and ``found`` is the number of matching rows.
+    """
 
     spec: TableSpec
     wanted: TableQuery

@@ -84,8 +84,8 @@ def get_user_theme() -> str:
     """Return the user's theme, ``light`` or ``dark``, or an empty string to follow the device."""
     if not has_request_context() or not (current_user and current_user.is_authenticated):
         return ""
-    chosen = get_signed_in_user().appearance or ""
-    return chosen if chosen in THEMES else ""
+    theme = get_signed_in_user().appearance or ""
+    return theme if theme in THEMES else ""
 
 
 def get_text_direction() -> str:
@@ -124,8 +124,8 @@ def format_company_name(names: Mapping[str, str] | None, write: Callable[[str], 
         return Markup("")
     direction = get_text_direction()
     parts = [
-        _wrap_name(write(name), tag, element, kind, direction)
-        for (tag, name), (element, kind) in zip(ordered, _NAME_ELEMENTS, strict=False)
+        _wrap_name(write(name), tag, element, css_class, direction)
+        for (tag, name), (element, css_class) in zip(ordered, _NAME_ELEMENTS, strict=False)
     ]
     return Markup(" ".join(parts))  # noqa: S704 - the parts are escaped
 
@@ -134,8 +134,8 @@ def format_person_name(name: str | None) -> Markup:
     """Format a person's name, tagged with the language of its script."""
     if not name:
         return Markup("")
-    kind = "person accented" if re.search("[\u0300-\u036f]", name) else "person"
-    return _wrap_name(name, detect_name_language(name), "span", kind, get_text_direction())
+    css_class = "person accented" if re.search("[\u0300-\u036f]", name) else "person"
+    return _wrap_name(name, detect_name_language(name), "span", css_class, get_text_direction())
 
 
 def format_person_salutation(name: str) -> str:
@@ -240,7 +240,7 @@ def format_deadline_element(instant: datetime | date | str | None) -> Markup:
 
 
 def format_countdown(instant: datetime) -> str:
-    """Return the time left until *instant* in days, hours or minutes: “8 days left”, or “passed”."""
+    """Return the time until *instant* in days, hours or minutes: “8 days left”, or “deadline passed”."""
     seconds = (instant - datetime.now(UTC)).total_seconds()
     if seconds <= 0:
         return str(gettext("deadline passed"))

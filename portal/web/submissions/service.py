@@ -60,11 +60,11 @@ class Submission:
 
     def finish(self, session: Session, location: str | None) -> None:
         """Store the result page or, if there is none, allow the form to be submitted again."""
-        own = (FormSubmission.key == self.key, FormSubmission.attempt == self.attempt)
+        this_attempt = (FormSubmission.key == self.key, FormSubmission.attempt == self.attempt)
         if location is None:
-            session.execute(sa.delete(FormSubmission).where(*own))
+            session.execute(sa.delete(FormSubmission).where(*this_attempt))
         else:
-            session.execute(sa.update(FormSubmission).where(*own).values(location=location))
+            session.execute(sa.update(FormSubmission).where(*this_attempt).values(location=location))
 
 
 def find_result_page(session: Session, _act: Actor, key: str) -> str | None:
