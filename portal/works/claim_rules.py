@@ -86,7 +86,11 @@ class ShareExcess:
 
 
 class ClaimState(StrEnum):
-    """The state of a work that several members list. The last three states are settled."""
+    """The state of a work that several members list. The last three states are settled.
+
+    ``waits`` means that an answer is missing, and ``excess`` that the shares exceed 100%. ``joint``,
+    ``single`` and ``nobodys`` mean several owners, one owner and no owner.
+    """
 
     waits = "waits"
     excess = "excess"
@@ -100,6 +104,7 @@ class ClaimResolution:
     """The result of all answers and rulings.
 
     ``owners`` are the members under which the work is listed. It is empty until the claim is settled.
+    ``ruled`` means that a staff ruling decided them.
     """
 
     state: ClaimState
@@ -122,21 +127,21 @@ def resolve_claim(
     asked again and owns nothing, whatever staff decided. A ruling applies only if every current claimant was
     among the claimants when it was made, since a later one has not been heard.
     """
-    claiming = frozenset(member_id for member_id, answer in answers.items() if answer is None or answer.ours)
-    if ruling is not None and claiming <= ruling.among and (owners := ruling.owners & claiming):
+    claimants = frozenset(member_id for member_id, answer in answers.items() if answer is None or answer.ours)
+    if ruling is not None and claimants <= ruling.among and (owners := ruling.owners & claimants):
         return ClaimResolution(_state_for_owners(owners), owners, ruled=True)
-    if len(claiming) < 2:
-        return ClaimResolution(_state_for_owners(claiming), claiming)
+    if len(claimants) < 2:
+        return ClaimResolution(_state_for_owners(claimants), claimants)
     claimant_answers = [
-        answer for member_id, answer in answers.items() if member_id in claiming and answer is not None
+        answer for member_id, answer in answers.items() if member_id in claimants and answer is not None
     ]
     excess = find_share_excess(claimant_answers)
-    if len(claimant_answers) < len(claiming):
+    if len(claimant_answers) < len(claimants):
         return ClaimResolution(ClaimState.waits, excess=excess)
     return (
         ClaimResolution(ClaimState.excess, excess=excess)
         if excess
-        else ClaimResolution(ClaimState.joint, claiming)
+        else ClaimResolution(ClaimState.joint, claimants)
     )
 
 
@@ -158,10 +163,10 @@ def find_share_excess(
     with_shares = [answer for answer in answers if answer.ours and answer.share is not None]
     if sum(answer.share or 0 for answer in with_shares) <= 1:
         return ()
-    everywhere = part is None or _covers_territory(part, WORLD)
-    named = {code for answer in with_shares for code in answer.territories}
-    if part is not None and not everywhere:
-        named &= set(part.territories)
+    is_worldwide = part is None or _covers_territory(part, WORLD)
+    country_codes = {code for answer in with_shares for code in answer.territories}
+    if part is not None and not is_worldwide:
+        country_codes &= set(part.territories)
     rights_by_territories: dict[tuple[str, ...], list[WorkRight]] = {}
     for right in WorkRight:
         holders = [answer for answer in with_shares if not answer.rights or right in answer.rights]
@@ -170,10 +175,10 @@ def find_share_excess(
         # "All but one country" cannot be expressed, so an excess in the rest of the world is an excess
         # everywhere.
         territories: tuple[str, ...] = (
-            (WORLD,) if everywhere and _exceeds_full_share(holders, WORLD, part) else ()
+            (WORLD,) if is_worldwide and _exceeds_full_share(holders, WORLD, part) else ()
         )
         territories = territories or tuple(
-            code for code in sorted(named) if _exceeds_full_share(holders, code, part)
+            code for code in sorted(country_codes) if _exceeds_full_share(holders, code, part)
         )
         if territories:
             rights_by_territories.setdefault(territories, []).append(right)
@@ -189,9 +194,9 @@ def _exceeds_full_share(holders: list[ClaimAnswer], territory: str, part: ClaimA
     """
     applicable = [answer for answer in holders if _covers_territory(answer, territory)]
     return any(
-        sum((answer.share or 0 for answer in applicable if _covers_day(answer, first)), Fraction(0)) > 1
-        for first in {answer.since for answer in applicable}
-        if part is None or _covers_day(part, first)
+        sum((answer.share or 0 for answer in applicable if _covers_day(answer, start)), Fraction(0)) > 1
+        for start in {answer.since for answer in applicable}
+        if part is None or _covers_day(part, start)
     )
 
 
@@ -208,7 +213,11 @@ def _covers_day(answer: ClaimAnswer, day: str) -> bool:
 
 
 class MemberClaimStatus(StrEnum):
-    """The state of a claim as shown to one member that lists the work."""
+    """The state of a claim as shown to one member that lists the work.
+
+    ``asked`` means that the member must answer, ``given_up`` that it has disclaimed the work, and ``others``
+    that other members own it. The remaining values are those of `ClaimState`.
+    """
 
     asked = "asked"
     waits = "waits"

@@ -57,6 +57,7 @@ class UploadPreview:
     columns. ``new`` counts the rows that are not in the list, ``changed`` those that differ from it, and
     ``gone`` the listed works that are missing from the file. ``moved`` means that the list has changed since
     the comparison. ``report`` accounts for every row of the file, and ``choices`` are the user's.
+    ``repeated`` holds the lines of rows that appear to be duplicates, as (earlier, later) pairs.
     """
 
     upload: UploadView
@@ -146,6 +147,7 @@ class WorkClaim:
 
     ``rows`` (each member's first row), ``found_by`` (the fingerprints of all its rows) and ``answers`` (None
     if unanswered) are keyed by member ID. ``reason`` is the reason for the staff ruling, if one applies.
+    ``finding`` is the result of the answers and the ruling.
     """
 
     key: str
@@ -178,7 +180,7 @@ class WorkClaim:
 class OwnClaim:
     """A claim as one member sees it: its own row, never the other members or their answers.
 
-    ``ruled`` means that the association has decided the ownership.
+    ``stands`` is the claim's status. ``ruled`` means that the association has decided the ownership.
     """
 
     key: str

@@ -84,7 +84,7 @@ EXPORT_FORMATS: Final[Mapping[str, WorksExportFormat]] = {
 
 @dataclass(frozen=True)
 class WorksExportSummary:
-    """The number of works, of those with mining reserved, and of the reserved ones that have a URL."""
+    """The number of works, of those with mining ``reserved``, and of those with a URL too (``addressed``)."""
 
     count: int
     reserved: int
@@ -116,18 +116,18 @@ def summarize_export(
     if submission_id is None:
         draft_list = lists.find_own_list(session, act, Permission.works_read, campaign_id, member_id)
         list_id = draft_list.id if draft_list else ""
-        table, owner, count = (
+        table, in_list, count = (
             models.DraftWork,
             models.DraftWork.list_id == list_id,
             lists.count_rows(session, list_id),
         )
     else:
         count = submissions.get_readable_submission(session, act, **scope, submission_id=submission_id).count
-        table, owner = models.SubmittedWork, models.SubmittedWork.submission_id == submission_id
+        table, in_list = models.SubmittedWork, models.SubmittedWork.submission_id == submission_id
 
     # A substring match is safe: canonical JSON has one spelling, and quotes inside strings are escaped.
     reserved = sa.type_coerce(table.details, sa.Text).contains('"reserved":true', autoescape=True)
-    query = sa.select(sa.func.count(), sa.func.count(sa.func.nullif(table.url, ""))).where(owner, reserved)
+    query = sa.select(sa.func.count(), sa.func.count(sa.func.nullif(table.url, ""))).where(in_list, reserved)
     return WorksExportSummary(count, *session.execute(query).one())
 
 
@@ -221,9 +221,9 @@ def enqueue_works_export(
         "submission_id": submission_id,
     }
     summarize_export(session, act, **scope)  # Raises if the actor has no access.
-    back = f"/campaigns/{campaign_id}/works"
+    back_path = f"/campaigns/{campaign_id}/works"
     if submission_id is not None:
-        back += f"/members/{member_id}?submission={submission_id}"
+        back_path += f"/members/{member_id}?submission={submission_id}"
     return tasks.enqueue_task(
         session,
         act,
@@ -232,7 +232,7 @@ def enqueue_works_export(
         title=msg("Export works list (%(kind)s)", kind=EXPORT_FORMATS[kind].name),
         steps=(TaskStep(msg("Load works"), 1), TaskStep(msg("Create file"), 3, ProgressUnit.rows)),
         payload={**scope, "kind": kind},
-        onward=NextLink(back, msg("Back to works list")),
+        onward=NextLink(back_path, msg("Back to works list")),
     )
 
 

@@ -45,7 +45,7 @@ from portal.works.fields.work import (
 from portal.works.formats.spreadsheet_export import work_to_cells
 
 
-def _offer_listings(field: SelectField, *, for_statement: bool) -> list[tuple[str, str]]:
+def _get_listing_choices(field: SelectField, *, for_statement: bool) -> list[tuple[str, str]]:
     """Return the listing choices. For a statement, “recipients only” is replaced by “withheld” in *field*."""
     if for_statement and field.data == WorkListing.addressee:
         field.data = WorkListing.withheld.value
@@ -138,7 +138,7 @@ class WorkForm(Form):
         self.reserved.choices = [("", _l("Not specified")), ("yes", _l("Yes")), ("no", _l("No"))]
         self.kind.choices = [(kind.value, label.render(locale)) for kind, label in KIND_LABELS.items()]
         default = [("", _l("Use the list’s default"))]
-        self.consent.choices = [*default, *_offer_listings(self.consent, for_statement=for_statement)]
+        self.consent.choices = [*default, *_get_listing_choices(self.consent, for_statement=for_statement)]
         return self
 
     def add_id_suffix(self, suffix: str) -> None:
@@ -188,7 +188,7 @@ class SubmitListForm(Form):
 
     def prepare(self, *, for_statement: bool = False) -> SubmitListForm:
         """Populate the choices in the current language."""
-        self.consent.choices = _offer_listings(self.consent, for_statement=for_statement)
+        self.consent.choices = _get_listing_choices(self.consent, for_statement=for_statement)
         return self
 
 
@@ -256,9 +256,9 @@ class ClaimAnswerForm(Form):
         }
 
 
-def _validate_with(rule: Callable[[str], Any], field: StringField) -> None:
+def _validate_with(parse: Callable[[str], Any], field: StringField) -> None:
     try:
-        rule(field.data or "")
+        parse(field.data or "")
     except cell_parsers.CellError as error:
         raise ValidationError(error.sentence.render(current_language())) from error
 

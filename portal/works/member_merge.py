@@ -46,21 +46,21 @@ from portal.works.repository import insert_works
 
 
 def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> MergePlan:
-    """Return what a merge would do with the duplicate entry's works lists."""
+    """Return what merging the duplicate entry *twin_id* into *kept_id* would do with its works lists."""
     blockers: list[LazyMessage] = []
     moves: list[LazyMessage] = []
     for row in _get_member_lists(session, twin_id):
         title = format_campaign_title(campaigns.get_campaign(session, act, row.campaign_id).title)
         target = find_list(session, row.campaign_id, kept_id)
-        new = count_rows(session, row.id) if target is None else len(_find_new_works(session, row, target))
-        if target is not None and count_rows(session, target.id) + new > MAX_ROWS:
+        added = count_rows(session, row.id) if target is None else len(_find_new_works(session, row, target))
+        if target is not None and count_rows(session, target.id) + added > MAX_ROWS:
             blockers.append(msg("A list cannot have more than %(most)s rows.", most=MAX_ROWS))
-        if new:
+        if added:
             moves.append(
                 msg_plural(
                     "%(n)s work for “%(title)s” (the list must be resubmitted)",
                     "%(n)s works for “%(title)s” (the list must be resubmitted)",
-                    new,
+                    added,
                     title=title,
                 )
             )
@@ -96,13 +96,13 @@ def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
             _reopen_as_draft(session, act, row, count_rows(session, row.id))
             continue
         target = db.lock_row(session, WorksList, target.id)
-        new = _find_new_works(session, row, target)
-        if new or count_invalid_rows(session, row.id):
+        new_works = _find_new_works(session, row, target)
+        if new_works or count_invalid_rows(session, row.id):
             undo.discard_undo_point(session, target)
             first = max_row_number(session, target.id) + 1
-            insert_works(session, DraftWork.__table__, {"list_id": target.id}, new, first=first)
+            insert_works(session, DraftWork.__table__, {"list_id": target.id}, new_works, first=first)
             _move_invalid_rows(session, row, target)
-            _reopen_as_draft(session, act, target, len(new))
+            _reopen_as_draft(session, act, target, len(new_works))
         _delete_list(session, row)
     session.flush()
 
@@ -125,8 +125,8 @@ def _find_new_works(session: Session, row: WorksList, target: WorksList) -> Work
     If the two lists have different default consents, make the consent of each work explicit.
     """
     works = load_draft_works(session, row.id)[1]
-    new = works.select(_flag_missing(load_draft_works(session, target.id)[1], works))
-    return new if row.consent is target.consent else apply_default_consent(new, row.consent)
+    new_works = works.select(_flag_missing(load_draft_works(session, target.id)[1], works))
+    return new_works if row.consent is target.consent else apply_default_consent(new_works, row.consent)
 
 
 def _flag_missing(existing: WorkColumns, incoming: WorkColumns) -> list[bool]:

@@ -54,8 +54,8 @@ def get_remarks_by_number(session: Session, submission_id: str, *, unsent: bool)
 
 def list_draft_remarks(session: Session, row: WorksList) -> tuple[Remark, ...]:
     """Return the remarks sent for a reopened list's last submission, compared with the draft."""
-    last = _find_submission(session, row.campaign_id, row.member_id)
-    sent = _load_sent_remarks(session, last)
+    submission = _find_submission(session, row.campaign_id, row.member_id)
+    sent = _load_sent_remarks(session, submission)
     current = _locate_in_draft(session, row, sent) if sent else {}
     return tuple(
         _compare_remarked_work(remark, original, current.get(remark.number)) for remark, original in sent
@@ -64,11 +64,11 @@ def list_draft_remarks(session: Session, row: WorksList) -> tuple[Remark, ...]:
 
 def list_previous_remarks(session: Session, submission: Submission) -> tuple[Remark, ...]:
     """Return the remarks sent for the previous submission, compared with this one."""
-    last = _find_submission(session, submission.campaign_id, submission.member_id, submission.number - 1)
-    sent = _load_sent_remarks(session, last)
-    later = [remark.later for remark, _row in sent if remark.later is not None]
+    previous = _find_submission(session, submission.campaign_id, submission.member_id, submission.number - 1)
+    sent = _load_sent_remarks(session, previous)
+    new_numbers = [remark.later for remark, _row in sent if remark.later is not None]
     query = sa.select(SubmittedWork).where(
-        SubmittedWork.submission_id == submission.id, SubmittedWork.number.in_(later)
+        SubmittedWork.submission_id == submission.id, SubmittedWork.number.in_(new_numbers)
     )
     current = {work.number: (work.number, to_work_row(work)) for work in session.scalars(query)}
     return tuple(
@@ -79,8 +79,8 @@ def list_previous_remarks(session: Session, submission: Submission) -> tuple[Rem
 def _compare_remarked_work(
     remark: WorkRemark, original: WorkRow, current: tuple[int, WorkRow] | None
 ) -> Remark:
-    place, changed = (None, ()) if current is None else (current[0], changed_fields(original, current[1]))
-    return Remark(remark.number, original.title, remark.text, True, place, changed)
+    position, changed = (None, ()) if current is None else (current[0], changed_fields(original, current[1]))
+    return Remark(remark.number, original.title, remark.text, True, position, changed)
 
 
 # --- Updates when the list changes ---
@@ -105,9 +105,11 @@ def mark_remarks_sent(session: Session, act: Actor, row: WorksList, submission: 
 
 def clear_remark_positions(session: Session, row: WorksList) -> None:
     """Clear the remarks' positions after all draft rows were replaced, so they match by content."""
-    last = _find_submission(session, row.campaign_id, row.member_id)
-    if last is not None:
-        session.execute(sa.update(WorkRemark).where(WorkRemark.submission_id == last.id).values(place=None))
+    submission = _find_submission(session, row.campaign_id, row.member_id)
+    if submission is not None:
+        session.execute(
+            sa.update(WorkRemark).where(WorkRemark.submission_id == submission.id).values(place=None)
+        )
 
 
 def max_remarked_row(session: Session, list_id: str) -> int:
@@ -116,10 +118,10 @@ def max_remarked_row(session: Session, list_id: str) -> int:
     The row may have been deleted. Its number must not be reused, or the remark would attach to another work.
     """
     row = session.get_one(WorksList, list_id)
-    last = _find_submission(session, row.campaign_id, row.member_id)
-    if last is None:
+    submission = _find_submission(session, row.campaign_id, row.member_id)
+    if submission is None:
         return 0
-    query = sa.select(sa.func.max(WorkRemark.place)).where(WorkRemark.submission_id == last.id)
+    query = sa.select(sa.func.max(WorkRemark.place)).where(WorkRemark.submission_id == submission.id)
     return session.scalar(query) or 0
 
 
@@ -127,16 +129,16 @@ def carry_remarks_forward(session: Session, row: WorksList, submission: Submissi
     """Record the position in the new *submission* of each work that has a remark."""
     if submission.number == 1:
         return
-    last = _find_submission(session, row.campaign_id, row.member_id, submission.number - 1)
-    remarks = _load_remarks(session, last.id) if last is not None else []
+    previous = _find_submission(session, row.campaign_id, row.member_id, submission.number - 1)
+    remarks = _load_remarks(session, previous.id) if previous is not None else []
     located = _locate_in_draft(session, row, remarks)
     order = _row_positions(row)
     query = sa.select(order.c.number, order.c.place).where(
         order.c.number.in_([number for number, _current in located.values()])
     )
-    places = {row.number: row.place for row in session.execute(query)}
+    positions = {row.number: row.place for row in session.execute(query)}
     for remark, _original in remarks:
-        remark.later = places[located[remark.number][0]] if remark.number in located else None
+        remark.later = positions[located[remark.number][0]] if remark.number in located else None
 
 
 # --- Locating works ---
@@ -144,8 +146,8 @@ def carry_remarks_forward(session: Session, row: WorksList, submission: Submissi
 
 def _row_positions(row: WorksList) -> sa.Subquery:
     """Return a subquery of the draft's row numbers and their consecutive, one-based positions."""
-    place = sa.func.row_number().over(order_by=DraftWork.number).label("place")
-    return sa.select(DraftWork.number, place).where(DraftWork.list_id == row.id).subquery()
+    position = sa.func.row_number().over(order_by=DraftWork.number).label("place")
+    return sa.select(DraftWork.number, position).where(DraftWork.list_id == row.id).subquery()
 
 
 def _locate_in_draft(
@@ -157,11 +159,11 @@ def _locate_in_draft(
         remark_by_row[number]: (number, current)
         for number, current in _load_draft_rows(session, row, DraftWork.number.in_(remark_by_row))
     }
-    lost = [(remark.number, original) for remark, original in remarks if remark.place is None]
-    if lost:
+    unplaced = [(remark.number, original) for remark, original in remarks if remark.place is None]
+    if unplaced:
         titles, codes = (
-            {original.title for _number, original in lost},
-            {original.code for _number, original in lost if original.code},
+            {original.title for _number, original in unplaced},
+            {original.code for _number, original in unplaced if original.code},
         )
         candidates = _load_draft_rows(session, row, DraftWork.title.in_(titles) | DraftWork.code.in_(codes))
         numbers, works = (
@@ -169,12 +171,12 @@ def _locate_in_draft(
             WorkColumns.from_rows(current for _number, current in candidates),
         )
         targets = match_imported_works(
-            works, numbers, WorkColumns.from_rows(original for _number, original in lost)
+            works, numbers, WorkColumns.from_rows(original for _number, original in unplaced)
         ).targets
         current = dict(candidates)
         located |= {
             number: (target, current[target])
-            for (number, _original), target in zip(lost, targets, strict=True)
+            for (number, _original), target in zip(unplaced, targets, strict=True)
             if target is not None
         }
     return located
@@ -201,10 +203,10 @@ def _find_submission(
 
 def _load_remarks(session: Session, submission_id: str) -> Sequence[tuple[WorkRemark, WorkRow]]:
     """Return a submission's remarks, each with its work."""
-    work = sa.and_(
+    same_work = sa.and_(
         SubmittedWork.submission_id == WorkRemark.submission_id, SubmittedWork.number == WorkRemark.number
     )
-    query = sa.select(WorkRemark, SubmittedWork).join(SubmittedWork, work)
+    query = sa.select(WorkRemark, SubmittedWork).join(SubmittedWork, same_work)
     rows = session.execute(query.where(WorkRemark.submission_id == submission_id).order_by(WorkRemark.number))
     return [(remark, to_work_row(original)) for remark, original in rows]
 

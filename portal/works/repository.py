@@ -100,9 +100,9 @@ def _serialize_details(works: WorkColumns) -> Sequence[str]:
     )
 
 
-def _map_distinct(values: Sequence[Value], change: Callable[[Value], Any]) -> list[Any]:
-    """Apply *change* to each value, calling it once per distinct value."""
-    results = {value: change(value) for value in set(values)}
+def _map_distinct(values: Sequence[Value], convert: Callable[[Value], Any]) -> list[Any]:
+    """Apply *convert* to each value, calling it once per distinct value."""
+    results = {value: convert(value) for value in set(values)}
     return [results[value] for value in values]
 
 
@@ -258,8 +258,8 @@ def works_order_by(
     table: type[DraftWork | SubmittedWork], sorted_by: Any, sort: str, *, descending: bool
 ) -> list[sa.ColumnElement[Any]]:
     """Return the ORDER BY clauses for works. *sorted_by* is the column that sorts them by reading."""
-    first = {"number": table.number, "title": sorted_by, "kind": table.kind, "year": table.year}[sort]
-    direction = first.desc() if descending else first.asc()
+    column = {"number": table.number, "title": sorted_by, "kind": table.kind, "year": table.year}[sort]
+    direction = column.desc() if descending else column.asc()
     # Only the year can be null. NULLS LAST on the other columns would prevent the use of an index.
-    last = table.number.desc() if descending and sort != "year" else table.number.asc()
-    return [sa.nulls_last(direction) if sort == "year" else direction, last]
+    tiebreaker = table.number.desc() if descending and sort != "year" else table.number.asc()
+    return [sa.nulls_last(direction) if sort == "year" else direction, tiebreaker]

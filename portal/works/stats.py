@@ -57,13 +57,13 @@ def draft_works_stats(session: Session, act: Actor, *, campaign_id: str, member_
 def _build_stats(totals: Iterable[WorksTotal]) -> WorksStatistics:
     kinds: dict[WorkKind, Counter[int | None]] = defaultdict(Counter)
     territories: Counter[str] = Counter()
-    silent = 0
-    for kind, year, codes, _consent, number in totals:
-        kinds[WorkKind(kind)][year] += number
-        territories.update(dict.fromkeys(codes.split(), number))
-        silent += 0 if codes else number
+    unspecified = 0
+    for kind, year, codes, _consent, count in totals:
+        kinds[WorkKind(kind)][year] += count
+        territories.update(dict.fromkeys(codes.split(), count))
+        unspecified += 0 if codes else count
     worldwide = territories.pop(WORLD, 0)
     # Use enum order, so that each kind has the same position in every chart.
     return WorksStatistics(
-        {kind: kinds[kind] for kind in WorkKind if kind in kinds}, territories, worldwide, silent
+        {kind: kinds[kind] for kind in WorkKind if kind in kinds}, territories, worldwide, unspecified
     )

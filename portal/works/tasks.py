@@ -104,7 +104,7 @@ def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
         saved_columns = db.read(uploads.get_column_choices, act, member_id=scope["member_id"])
         try:
             options = spreadsheet.import_options_from_json(payload["wanted"], saved_columns)
-            result, compared = _read_and_stage(act, scope, data, options, upload_id, progress)
+            result, comparison = _read_and_stage(act, scope, data, options, upload_id, progress)
         except (PortalError, tasks.TaskStopped):
             db.run(uploads.delete_staged_rows, act, upload_id=upload_id)
             raise
@@ -117,7 +117,7 @@ def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
                 file_name=payload["file_name"],
                 data=data,
                 result=result,
-                compared=compared,
+                compared=comparison,
                 staged=upload_id,
                 allow_submitted=payload.get("allow_submitted", False),
             )
@@ -147,7 +147,7 @@ def _read_and_stage(
     except spreadsheet.ReadError as error:
         raise _add_line_number(error) from error
     progress.step(2)
-    compared = db.read(uploads.compare_upload, act, **scope, result=result, told=progress)
+    comparison = db.read(uploads.compare_upload, act, **scope, result=result, told=progress)
     progress.step(3)
     count = len(result.rows)
     for first in range(0, count, uploads.STAGING_BATCH_SIZE):
@@ -156,12 +156,12 @@ def _read_and_stage(
             uploads.stage_upload_rows,
             act,
             upload_id=upload_id,
-            pairs=compared.pairs,
+            pairs=comparison.pairs,
             first=first,
             last=min(first + uploads.STAGING_BATCH_SIZE, count),
         )
     progress(count, count)
-    return result, compared
+    return result, comparison
 
 
 def _add_line_number(error: spreadsheet.ReadError) -> PortalError:
@@ -173,15 +173,15 @@ def _add_line_number(error: spreadsheet.ReadError) -> PortalError:
 
 
 def _read_summary_message(rows: int, invalid_count: int) -> LazyMessage:
-    read = msg_plural(
+    summary = msg_plural(
         "%(n)s work found. Check the preview and confirm the import.",
         "%(n)s works found. Check the preview and confirm the import.",
         rows,
     )
     if not invalid_count:
-        return read
+        return summary
     errors = msg_plural("%(n)s row has errors.", "%(n)s rows have errors.", invalid_count)
-    return msg("%(first)s %(second)s", first=read, second=errors)
+    return msg("%(first)s %(second)s", first=summary, second=errors)
 
 
 # --- Error report ---

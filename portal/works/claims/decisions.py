@@ -48,8 +48,8 @@ def build_fingerprint(keys: Iterable[str], code: str) -> str:
 
 
 def split_fingerprint(known: str) -> tuple[str, ...]:
-    """Return the match keys in a `row_fingerprint`, for `portal.works.submissions.overlaps`."""
-    return tuple(known[at : at + _KEY_DIGITS] for at in range(0, len(known) - _KEY_DIGITS, _KEY_DIGITS))
+    """Return the match keys in the `row_fingerprint` *known*, for `portal.works.submissions.overlaps`."""
+    return tuple(known[pos : pos + _KEY_DIGITS] for pos in range(0, len(known) - _KEY_DIGITS, _KEY_DIGITS))
 
 
 _LEGACY_PREFIX: Final = "earlier:"

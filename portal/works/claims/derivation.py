@@ -31,7 +31,7 @@ from portal.works.submissions.service import key_hash
 
 @dataclass(frozen=True)
 class DerivedClaims:
-    """Shared works, a claim for each, and the decisions on them.
+    """Shared works, a claim for each, and the decisions on them (``decided``).
 
     ``submission_ids`` holds, by member ID, the submissions that the claims were derived for.
     """
@@ -107,14 +107,16 @@ def select_overlapping_submissions(campaign_id: str) -> sa.Select[str, str]:
 
 @db.prepared_query
 def _shared_rows_query(submission_ids: tuple[str, ...]) -> sa.Executable:
-    among = WorkKey.submission_id.in_(submission_ids)
+    in_submissions = WorkKey.submission_id.in_(submission_ids)
     shared_keys = (
         sa.select(WorkKey.key)
-        .where(among)
+        .where(in_submissions)
         .group_by(WorkKey.key)
         .having(sa.func.count(sa.distinct(WorkKey.submission_id)) > 1)
     )
-    positions = sa.select(WorkKey.submission_id, WorkKey.number).where(among, WorkKey.key.in_(shared_keys))
+    positions = sa.select(WorkKey.submission_id, WorkKey.number).where(
+        in_submissions, WorkKey.key.in_(shared_keys)
+    )
     return _select_rows(positions.distinct().subquery())
 
 
@@ -170,8 +172,8 @@ def _select_linked_rows(campaign_id: str, member_id: str, submission_id: Any) ->
 
     Matching is transitive, so this follows keys from row to row until it finds no more.
     """
-    own = sa.select(WorkKey.submission_id, WorkKey.number).where(WorkKey.submission_id == submission_id)
-    linked = own.cte("linked", recursive=True)
+    own_rows = sa.select(WorkKey.submission_id, WorkKey.number).where(WorkKey.submission_id == submission_id)
+    linked = own_rows.cte("linked", recursive=True)
     source, target = aliased(WorkKey), aliased(WorkKey)
     is_current = _select_current(
         campaign_id, Submission.id == target.submission_id, Submission.member_id != member_id
@@ -237,17 +239,19 @@ def _build_fingerprints(shared: Sequence[SharedWork]) -> list[list[str]]:
 def _build_claims(
     shared: Sequence[SharedWork], fingerprints: Sequence[Sequence[str]], history: ClaimHistory
 ) -> tuple[WorkClaim, ...]:
-    return tuple(_build_claim(work, own, history) for work, own in zip(shared, fingerprints, strict=True))
+    return tuple(_build_claim(work, keys, history) for work, keys in zip(shared, fingerprints, strict=True))
 
 
 def _build_claim(shared: SharedWork, fingerprints: Sequence[str], history: ClaimHistory) -> WorkClaim:
-    names = history.names(shared)
+    work_keys = history.names(shared)
     rows: dict[str, WorkRow] = {}
     found_by: dict[str, tuple[str, ...]] = {}
     for entry, fingerprint in zip(shared.rows, fingerprints, strict=True):
         rows.setdefault(entry.member_id, entry.row)
         found_by[entry.member_id] = (*found_by.get(entry.member_id, ()), fingerprint)
-    answers = {member_id: history.answer(member_id, (*names, *keys)) for member_id, keys in found_by.items()}
-    ruling, reason = history.ruling({*names, *fingerprints})
-    finding = resolve_claim(answers, ruling)
-    return WorkClaim(names[0], rows, found_by, answers, finding, reason if finding.ruled else None)
+    answers = {
+        member_id: history.answer(member_id, (*work_keys, *keys)) for member_id, keys in found_by.items()
+    }
+    ruling, reason = history.ruling({*work_keys, *fingerprints})
+    resolution = resolve_claim(answers, ruling)
+    return WorkClaim(work_keys[0], rows, found_by, answers, resolution, reason if resolution.ruled else None)

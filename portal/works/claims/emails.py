@@ -79,7 +79,7 @@ def _count_new_claims(
     Each claim is reported by the most recent submission involved. Works that were in the member's previous
     submission are not reported again.
     """
-    before = sa.select(Submission.id).where(
+    previous = sa.select(Submission.id).where(
         Submission.campaign_id == submission.campaign_id,
         Submission.member_id == submission.member_id,
         Submission.number == submission.number - 1,
@@ -92,15 +92,15 @@ def _count_new_claims(
         }
         for claim in claims
     }
-    previous_keys = filter_submitted_keys(session, session.scalar(before), set(keys).union(*keys.values()))
+    previous_keys = filter_submitted_keys(session, session.scalar(previous), set(keys).union(*keys.values()))
     counts: Counter[str] = Counter()
     for claim in claims:
-        last = max(
+        newest = max(
             (latest[member_id] for member_id in claim.rows),
             key=lambda view: (view.submitted_at, view.id),
         )
         if (
-            last.id == submission.id
+            newest.id == submission.id
             and claim.key not in previous_keys
             and not previous_keys.issuperset(keys[claim.key])
         ):

@@ -28,8 +28,8 @@ def legacy_claim_key(rows: Iterable[ListedWork]) -> str:
 
 def _iter_keys(row: WorkRow) -> Iterable[str]:
     yield from (f"id:{identifier.key}" for identifier in row.identifiers)
-    if address := _url_key(row.url):
-        yield f"at:{address}"  # A URL key.
+    if url_key := _url_key(row.url):
+        yield f"at:{url_key}"
     for title in (row.title, row.title_ja, row.title_en):
         if key := _title_key(title):
             yield f"title:{row.kind.value}:{row.year or ''}:{key}"

@@ -137,7 +137,7 @@ def _compare_lists(
 
 
 def _compare_works(signed: WorkRow, current: WorkRow) -> frozenset[str]:
-    """Return what *current* no longer says. A new title removes the work, as the old one may be a secret."""
+    """Return what *current* has withdrawn. A new title removes the work, as the old one may be a secret."""
     if (signed.title, signed.kind) != (current.title, current.kind):
         return frozenset({REMOVED})
     is_outdated = {

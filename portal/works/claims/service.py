@@ -65,10 +65,10 @@ def list_work_claims(session: Session, act: Actor, *, campaign_id: str) -> tuple
     if not act.is_staff:
         raise NotFound
     derived = derive_current_claims(session, campaign_id)
-    alone = [
+    by_member = [
         _iter_disclaimed_claims(session, derived, member_id) for member_id in sorted(derived.decided.given_up)
     ]
-    return (*derived.claims, *(claim for disclaimed in alone for claim in disclaimed))
+    return (*derived.claims, *(claim for disclaimed in by_member for claim in disclaimed))
 
 
 def list_shared_claims(session: Session, campaign_id: str) -> tuple[WorkClaim, ...]:
@@ -101,7 +101,7 @@ def settle_claims(
     by_key = {claim.key: claim for claim in derive_current_claims(session, campaign_id).claims}
     if keys is None:
         keys = [key for key, claim in by_key.items() if not claim.is_resolved]
-    new = []
+    rulings = []
     for key in dict.fromkeys(keys):
         claim = by_key.get(key)
         if claim is None:
@@ -110,8 +110,8 @@ def settle_claims(
             raise StaleDataError(
                 msg("The ownership claims for this work have changed. Review them before you decide.")
             )
-        chosen = claim.claimant_ids if owners is None else frozenset(owners.get(key, ()))
-        if not chosen or not chosen <= claim.claimant_ids:
+        owner_ids = claim.claimant_ids if owners is None else frozenset(owners.get(key, ()))
+        if not owner_ids or not owner_ids <= claim.claimant_ids:
             raise ValidationError(
                 [
                     FieldError(
@@ -120,10 +120,10 @@ def settle_claims(
                     )
                 ]
             )
-        if chosen != claim.finding.owners:
-            new.append((claim, chosen))
-    decisions.write_rulings(session, act, campaign_id, new, reason.strip())
-    return len(new)
+        if owner_ids != claim.finding.owners:
+            rulings.append((claim, owner_ids))
+    decisions.write_rulings(session, act, campaign_id, rulings, reason.strip())
+    return len(rulings)
 
 
 # --- For members ---
@@ -154,8 +154,8 @@ def count_open_claims(session: Session, campaign_id: str, member_id: str | None 
     """Count the unsettled claims or, given *member_id*, those that need that member's action."""
     if member_id is None:
         return count_campaign_claims(session, campaign_id)
-    relevant = derive_member_claims(session, campaign_id, member_id).claims
-    return sum(_to_own_claim(claim, member_id).needs_action for claim in relevant if member_id in claim.rows)
+    claims = derive_member_claims(session, campaign_id, member_id).claims
+    return sum(_to_own_claim(claim, member_id).needs_action for claim in claims if member_id in claim.rows)
 
 
 def mark_joint(session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Iterable[str]) -> int:
@@ -192,16 +192,16 @@ def _record_answers(
         lock_works_list(session, campaign_id, member_id)
     derived = derive_member_claims(session, campaign_id, member_id)
     own_by_key = _get_member_claims(session, derived, member_id)
-    new = []
+    changes = []
     for key, requested in answers.items():
         claim = own_by_key.get(key)
         if claim is None:
             raise NotFound(msg("This work is no longer on another member’s list."))
-        before = claim.answers[member_id]
-        if requested is None and before is not None and before.ours:
+        previous = claim.answers[member_id]
+        if requested is None and previous is not None and previous.ours:
             continue
         answer = requested or ClaimAnswer.from_row(claim.rows[member_id])
-        if answer == before:
+        if answer == previous:
             continue
         keys = (claim.key, *claim.found_by[member_id])
         if (
@@ -215,9 +215,9 @@ def _record_answers(
                     n=MAX_SHARE_ANSWERS,
                 )
             )
-        new.append((claim, answer))
-    decisions.write_answers(session, act, campaign_id, member_id, new)
-    return len(new)
+        changes.append((claim, answer))
+    decisions.write_answers(session, act, campaign_id, member_id, changes)
+    return len(changes)
 
 
 # --- For letters ---
@@ -248,7 +248,7 @@ def build_works_schedule(
     owner. Works with an unsettled claim (see `list_unsettled_claims`) and works that the member has
     disclaimed are omitted. A settled work names only the owners that are in *submission_ids*.
 
-    Claims are resolved as of *basis*, or as of now without one. The *later* restrictions only take away:
+    Claims are resolved as of *basis*, or as of now without one. The *later* restrictions only remove data:
     they settle no claim and widen no consent. A row is ``in_published_list`` if *is_marked* accepts each
     owner's ID with that owner's entry, so that no owner finds a mark that it was not shown.
     """
@@ -260,7 +260,7 @@ def build_works_schedule(
     owners_of = {
         group.key: claim.finding.owners for group, claim in zip(derived.shared, derived.claims, strict=True)
     }
-    done: set[str] = set()
+    merged_keys: set[str] = set()
     rows: list[ScheduleRow] = []
     for member_id, submission_id in submission_ids.items():
         disclaimed = _find_disclaimed_rows(session, derived, member_id)
@@ -273,8 +273,8 @@ def build_works_schedule(
                     rows.append(
                         _build_schedule_row([(member_id, restrict_work(row, restriction))], is_marked)
                     )
-            elif member_id in owners_of[group.key] and group.key not in done:
-                done.add(group.key)
+            elif member_id in owners_of[group.key] and group.key not in merged_keys:
+                merged_keys.add(group.key)
                 owners = [owner_id for owner_id in submission_ids if owner_id in owners_of[group.key]]
                 merged = _merge_shared_work(group, owners, limits, is_marked)
                 rows.append(replace(merged, has_absent_owner=len(merged.owners) < len(owners_of[group.key])))
@@ -302,13 +302,13 @@ def find_unowned_works(
     The caller checks access.
     """
     derived = derive_member_claims(session, campaign_id, member_id, submission_id)
-    others = {
+    unowned = {
         row.number: not claim.is_resolved
         for group, claim in zip(derived.shared, derived.claims, strict=True)
         for row in group.rows
         if row.member_id == member_id and member_id not in claim.finding.owners
     }
-    return others | dict.fromkeys(_find_disclaimed_rows(session, derived, member_id), False)
+    return unowned | dict.fromkeys(_find_disclaimed_rows(session, derived, member_id), False)
 
 
 # --- Internals ---
@@ -351,10 +351,10 @@ def _iter_disclaimed_claims(session: Session, derived: DerivedClaims, member_id:
 def _find_disclaimed_rows(session: Session, derived: DerivedClaims, member_id: str) -> dict[int, WorkRow]:
     """Return, by number, the rows that the member has disclaimed and nobody else lists any more."""
     listed = {fingerprint for claim in derived.claims for fingerprint in claim.found_by.get(member_id, ())}
-    alone = derived.decided.given_up.get(member_id, set()) - listed
-    if not alone or member_id not in derived.submission_ids:
+    unshared = derived.decided.given_up.get(member_id, set()) - listed
+    if not unshared or member_id not in derived.submission_ids:
         return {}
-    return _find_rows_by_fingerprint(session, derived.submission_ids[member_id], alone)
+    return _find_rows_by_fingerprint(session, derived.submission_ids[member_id], unshared)
 
 
 def _find_rows_by_fingerprint(
@@ -388,10 +388,10 @@ def _merge_shared_work(
 
     *limits* holds the restrictions by member ID. A removed entry contributes only its consent.
     """
-    listed = [entry for entry in group.rows if entry.member_id in owners]
-    listed.sort(key=lambda entry: (owners.index(entry.member_id), entry.number))
+    entries = [entry for entry in group.rows if entry.member_id in owners]
+    entries.sort(key=lambda entry: (owners.index(entry.member_id), entry.number))
     rows, remaining = [], []
-    for entry in listed:
+    for entry in entries:
         restriction = limits[entry.member_id].get(entry.number, ())
         rows.append(restrict_work(entry.row, restriction))
         if REMOVED not in restriction:

@@ -405,12 +405,12 @@ def _parse_co_owner(entry: str) -> CoOwner:
     return CoOwner(name, share, agrees) if annotations else CoOwner(entry)
 
 
-_TAG = re.compile(r"([a-z]{2,3})(?:-[a-z0-9]{2,8}){0,3}", re.IGNORECASE)
+_LANGUAGE_TAG = re.compile(r"([a-z]{2,3})(?:-[a-z0-9]{2,8}){0,3}", re.IGNORECASE)
 
 
 def _is_language(word: str) -> bool:
     """Return True if *word* is the BCP 47 tag of a language in CLDR."""
-    match = _TAG.fullmatch(word)
+    match = _LANGUAGE_TAG.fullmatch(word)
     return match is not None and match[1].lower() in Locale("en").languages
 
 
@@ -464,7 +464,7 @@ def parse_identifiers(column: WorkField, given: str) -> tuple[Identifier, ...]:
         if not given[-2:].isdecimal() and _is_blank(given):
             return ()
         given = given.removeprefix("'")  # Typed to keep the number as text.
-    parts = (_PARTS if scheme in _WITH_COMMAS else _ALL_PARTS).split(given)
+    parts = (_ID_SEPARATOR if scheme in _WITH_COMMAS else _ID_SEPARATOR_OR_COMMA).split(given)
     if len(parts) > 1 and is_scientific_notation(given):
         parts = [given]  # With a decimal comma.
     try:
@@ -494,7 +494,7 @@ def _parse_number(scheme: IdentifierScheme, text: str) -> Identifier:
 
 _PADDED_LENGTHS: Final = {IdentifierScheme.gtin: 12, IdentifierScheme.issn: 8, IdentifierScheme.isbn: 10}
 _SCHEMES: Final = {WorkField(scheme.value): scheme for scheme in IdentifierScheme}
-_PARTS = re.compile(r"[|;\n；、，]|,(?=\s)|\s/\s")
-_ALL_PARTS = re.compile(r"[|;\n；、，,]|\s/\s")
+_ID_SEPARATOR = re.compile(r"[|;\n；、，]|,(?=\s)|\s/\s")
+_ID_SEPARATOR_OR_COMMA = re.compile(r"[|;\n；、，,]|\s/\s")
 _WITH_COMMAS: Final = frozenset({None, IdentifierScheme.doi})
 """Schemes that are not split at every comma, because a DOI can contain commas."""

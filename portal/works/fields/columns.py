@@ -132,12 +132,18 @@ class ColumnMapping:
     @property
     def imported_columns(self) -> tuple[tuple[str, WorkField], ...]:
         """The imported columns, as (header, field) pairs."""
-        return tuple((n, c) for n, c in zip(self.names, self.columns, strict=True) if c is not None)
+        return tuple(
+            (name, column)
+            for name, column in zip(self.names, self.columns, strict=True)
+            if column is not None
+        )
 
     @property
     def ignored_headers(self) -> tuple[str, ...]:
         """The headers of the ignored columns."""
-        return tuple(n for n, c in zip(self.names, self.columns, strict=True) if c is None and n)
+        return tuple(
+            name for name, column in zip(self.names, self.columns, strict=True) if column is None and name
+        )
 
     @property
     def names_title(self) -> bool:

@@ -60,7 +60,11 @@ SCHEME_NAMES: Final[dict[IdentifierScheme, str]] = {
 
 
 class IdentifierValidity(StrEnum):
-    """How far an accepted identifier was validated. Registration is never checked."""
+    """How far an accepted identifier was validated. Registration is never checked.
+
+    ``fits`` means that the check character is valid, ``not_written`` that it was omitted, and
+    ``no_character`` that the scheme has none.
+    """
 
     fits = "fits"
     not_written = "not_written"
@@ -168,34 +172,34 @@ def parse_identifier(scheme: IdentifierScheme | str, text: str) -> Identifier:
     return _parse_bare_identifier(scheme, extract_identifier(scheme, text))
 
 
-def _parse_bare_identifier(scheme: IdentifierScheme, plain: str) -> Identifier:
+def _parse_bare_identifier(scheme: IdentifierScheme, bare: str) -> Identifier:
     """Parse the output of `extract_identifier`."""
-    if len(plain) > 300:
-        raise _format_error(scheme, plain[:40] + "…")
-    if is_scientific_notation(plain):
+    if len(bare) > 300:
+        raise _format_error(scheme, bare[:40] + "…")
+    if is_scientific_notation(bare):
         raise InvalidIdentifierError(
             msg(
                 "Your spreadsheet has shortened this number to “%(text)s”. Format the column as text "
                 "and re-enter the number.",
-                text=plain,
+                text=bare,
             )
         )
     try:
-        return _PARSERS[scheme](scheme, plain)
+        return _PARSERS[scheme](scheme, bare)
     except InvalidChecksum as error:
-        raise _checksum_error(scheme, plain) from error
+        raise _checksum_error(scheme, bare) from error
     except InvalidLength as error:
         raise InvalidIdentifierError(
             msg(
                 "“%(text)s” is the wrong length for the %(scheme)s format.",
-                text=plain,
+                text=bare,
                 scheme=SCHEME_NAMES[scheme],
             )
         ) from error
     except InvalidIdentifierError:
         raise
     except (ValidationError, ValueError) as error:
-        raise _format_error(scheme, plain) from error
+        raise _format_error(scheme, bare) from error
 
 
 def parse_prefixed_identifier(text: str) -> Identifier:
@@ -203,13 +207,13 @@ def parse_prefixed_identifier(text: str) -> Identifier:
 
     Raise `InvalidIdentifierError` if the scheme is unknown or the number is invalid.
     """
-    plain = unicodedata.normalize("NFKC", text).strip()
-    if scheme := detect_scheme(plain):
-        return parse_identifier(scheme, plain)
+    normalized = unicodedata.normalize("NFKC", text).strip()
+    if scheme := detect_scheme(normalized):
+        return parse_identifier(scheme, normalized)
     raise InvalidIdentifierError(
         msg(
             "Add the identifier type before “%(text)s”, for example “ISBN 978-…”.",
-            text=plain[:80],
+            text=normalized[:80],
         )
     )
 
@@ -242,8 +246,8 @@ def _make_stdnum_parser(
 ) -> Callable[[IdentifierScheme, str], Identifier]:
     def parse(scheme: IdentifierScheme, text: str) -> Identifier:
         compact: str = module.validate(_compact(text))
-        written = module.format(compact) if hasattr(module, "format") else compact
-        return Identifier(scheme, written, checked)
+        formatted = module.format(compact) if hasattr(module, "format") else compact
+        return Identifier(scheme, formatted, checked)
 
     return parse
 
@@ -294,8 +298,8 @@ def _parse_iswc(scheme: IdentifierScheme, text: str) -> Identifier:
     total = 1 + sum(position * digit for position, digit in enumerate(digits[:9], start=1))
     if (10 - total % 10) % 10 != digits[9]:
         raise InvalidChecksum
-    n = compact[1:]
-    return Identifier(scheme, f"T-{n[:3]}.{n[3:6]}.{n[6:9]}-{n[9]}", checked=True)
+    num = compact[1:]
+    return Identifier(scheme, f"T-{num[:3]}.{num[3:6]}.{num[6:9]}-{num[9]}", checked=True)
 
 
 def _parse_jasrac(scheme: IdentifierScheme, text: str) -> Identifier:
@@ -308,11 +312,11 @@ def _parse_jasrac(scheme: IdentifierScheme, text: str) -> Identifier:
 
 def _make_catalogue_parser(pattern: str) -> Callable[[IdentifierScheme, str], Identifier]:
     """Return a parser for catalogue numbers that match *pattern*."""
-    form = re.compile(pattern)
+    regex = re.compile(pattern)
 
     def parse(scheme: IdentifierScheme, text: str) -> Identifier:
         compact = _compact(text)
-        if not form.fullmatch(compact):
+        if not regex.fullmatch(compact):
             raise _format_error(scheme, text)
         return Identifier(scheme, compact, checked=False)
 

@@ -60,17 +60,17 @@ def parse_territory_list(text: str) -> tuple[str, ...]:
     """
     if is_placeholder(text):
         return ()
-    normal = unicodedata.normalize("NFKC", text)
+    normalized = unicodedata.normalize("NFKC", text)
     codes: set[str] = set()
-    for match in _BRACKETED_EXCEPTION.finditer(normal):
+    for match in _BRACKETED_EXCEPTION.finditer(normalized):
         codes |= _subtract(match["area"], match["after"] or match["before"], match[0])
-    rest = _BRACKETED_EXCEPTION.sub("|", normal)
+    remainder = _BRACKETED_EXCEPTION.sub("|", normalized)
     for pattern in _EXCEPTIONS:
-        if exception := pattern.fullmatch(rest):
-            codes |= _subtract(exception["area"].strip() or "world", exception["excluded"], rest)
+        if exception := pattern.fullmatch(remainder):
+            codes |= _subtract(exception["area"].strip() or "world", exception["excluded"], remainder)
             break
     else:
-        codes |= _parse_list(rest)
+        codes |= _parse_list(remainder)
     return normalize_territories(codes)
 
 
@@ -80,7 +80,7 @@ def normalize_territories(found: Iterable[str]) -> tuple[str, ...]:
     return (WORLD,) if WORLD in unique else tuple(sorted(unique))
 
 
-def _subtract(area: str, excluded: str, whole: str) -> set[str]:
+def _subtract(area: str, excluded: str, full_text: str) -> set[str]:
     """Return the countries of *area* without *excluded*."""
     codes = _parse_list(area)
     if WORLD in codes:
@@ -88,7 +88,7 @@ def _subtract(area: str, excluded: str, whole: str) -> set[str]:
     removed = _parse_list(excluded)
     # In "Asia except Japan, France", France is more likely an addition than an exception.
     if not removed or not removed < codes:
-        raise UnknownTerritoryError(whole.strip())
+        raise UnknownTerritoryError(full_text.strip())
     return codes - removed
 
 
@@ -102,8 +102,8 @@ def _parse_list(text: str) -> set[str]:
             if parts and not _find_area(parts[0]) and (code := find_country(f"{part}, {parts[0]}")):
                 codes.add(code)
                 del parts[0]
-            elif found := _parse_part(part):
-                codes |= found
+            elif area := _parse_part(part):
+                codes |= area
             else:
                 raise UnknownTerritoryError(part)
     return codes
@@ -114,8 +114,8 @@ def _parse_part(part: str, level: int = 0) -> frozenset[str]:
 
     Return an empty set if any is unknown.
     """
-    if (found := _find_area(part)) or level == len(_AMBIGUOUS_SEPARATORS):
-        return found
+    if (codes := _find_area(part)) or level == len(_AMBIGUOUS_SEPARATORS):
+        return codes
     pieces = [piece for piece in _AMBIGUOUS_SEPARATORS[level].split(part) if piece.strip()]
     areas = [_parse_part(piece, level + 1) for piece in pieces]
     # Words are not a list if they include "world", as in "All Asia".

@@ -138,15 +138,18 @@ def _build_works(
     def texts_of(column: WorkField) -> Sequence[str]:
         return texts.get(column, blanks)
 
-    def parse_column(column: WorkField, rule: Callable[[str], Value], empty: Value) -> list[Value]:
+    def parse_column(column: WorkField, parse: Callable[[str], Value], empty: Value) -> list[Value]:
         return (
-            _parse_column(column, texts_of(column), parsers.get(column, rule), empty, reject)
+            _parse_column(column, texts_of(column), parsers.get(column, parse), empty, reject)
             if column in texts
             else [empty] * len(lines)
         )
 
     title_ja, title_en = texts_of(WorkField.title_ja), texts_of(WorkField.title_en)
-    titles = [a or b or c for a, b, c in zip(texts_of(WorkField.title_main), title_ja, title_en, strict=True)]
+    titles = [
+        main or ja or en
+        for main, ja, en in zip(texts_of(WorkField.title_main), title_ja, title_en, strict=True)
+    ]
     if "" in titles:
         for index, title in enumerate(titles):
             if not title and valid[index]:
@@ -199,16 +202,16 @@ def parse_work_row(
 def _parse_column(
     column: WorkField,
     texts: Sequence[str],
-    rule: Callable[[str], Value],
+    parse: Callable[[str], Value],
     empty: Value,
     report: CellErrorReporter,
 ) -> list[Value]:
-    """Apply *rule* to each text, calling it once per distinct value."""
+    """Apply *parse* to each text, calling it once per distinct value."""
     values: dict[str, Value] = {}
     errors: dict[str, LazyMessage] = {}
     for text in dict.fromkeys(texts):
         try:
-            values[text] = rule(text)
+            values[text] = parse(text)
         except CellError as error:
             values[text], errors[text] = empty, error.sentence
     if errors:
@@ -274,13 +277,13 @@ def _collect_identifiers(
 def _validate_cross_fields(works: WorkColumns, report: CellErrorReporter) -> None:
     since, until = works.fields["since"], works.fields["until"]
     if any(until):
-        for index, (first, last) in enumerate(zip(since, until, strict=True)):
-            if first and last and last < first[: len(last)]:
+        for index, (start, end) in enumerate(zip(since, until, strict=True)):
+            if start and end and end < start[: len(end)]:
                 report(index, WorkField.until, msg("The rights end date cannot be before the start date."))
     shares = works.fields["share"]
     if any(shares):
-        for index, (own_share, others) in enumerate(zip(shares, works.fields["co_owners"], strict=True)):
-            if own_share and own_share + sum(co_owner.share or 0 for co_owner in others) > 1:
+        for index, (own_share, co_owners) in enumerate(zip(shares, works.fields["co_owners"], strict=True)):
+            if own_share and own_share + sum(co_owner.share or 0 for co_owner in co_owners) > 1:
                 report(
                     index,
                     WorkField.share,

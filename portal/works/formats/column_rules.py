@@ -35,7 +35,7 @@ from portal.works.fields.work import KIND_LABELS, LISTING_LABELS, RIGHT_LABELS, 
 MAX_QUESTIONS_PER_COLUMN: Final = 12
 """Only the most frequent unknown words are asked about at a time. Answering them brings up the next ones."""
 
-_MAY_BE_MARK: Final = re.compile(r"\D{1,20}")
+_MAYBE_PLACEHOLDER: Final = re.compile(r"\D{1,20}")
 """A fast filter for the cells that could be placeholders or ditto marks."""
 _BARE_NUMBER: Final = re.compile(r"\s*(\d{0,3}[.,．]\d{1,20}|\d{1,3})\s*")
 _PERCENT_HEADING: Final = re.compile(r"[%％]|per ?cent|pct|パーセント|百分率", re.IGNORECASE)
@@ -72,7 +72,7 @@ _WORD_RULES: Final[Mapping[WorkField, tuple[Callable[[str], object], Mapping[Any
 
 @dataclass
 class ResolvedColumns:
-    """A table's cells with the decisions applied, and what to tell or ask the user.
+    """A table's cells with the decisions applied, and the notices and questions for the user.
 
     ``parsers`` replace the default parsers of their columns. ``warnings`` and ``invalid`` cells are given
     as (row index, column, message). ``ignored`` lists the cells that were emptied although they had a value.
@@ -93,7 +93,10 @@ def resolve_columns(table: MappedTable, choices: ImportChoices) -> ResolvedColum
 
 
 def restrict_listings(resolved: ResolvedColumns, found: Iterable[tuple[int, WorkListing, str, str]]) -> None:
-    """Narrow the listings to those *found* in other columns, so that the narrowest one counts."""
+    """Narrow the listings to those *found* in other columns, so that the narrowest one counts.
+
+    *found* holds (row index, listing, heading, cell text).
+    """
     column, order = WorkField.consent, list(WorkListing)
     if column not in resolved.cells:
         return
@@ -223,7 +226,7 @@ class _ColumnResolver:
             ]
 
     def _find_marks(self, column: WorkField, is_mark: Callable[[str], bool]) -> set[str]:
-        return set(filter(is_mark, filter(_MAY_BE_MARK.fullmatch, set(self.cells[column]))))
+        return set(filter(is_mark, filter(_MAYBE_PLACEHOLDER.fullmatch, set(self.cells[column]))))
 
     def _fill_dittos(self, column: WorkField) -> None:
         if column in TITLE_FIELDS or column in {WorkField.romanised, WorkField.other_titles}:
@@ -267,12 +270,14 @@ class _ColumnResolver:
             # "Unknown" and "Empty" are real titles.
             placeholders = {text for text in placeholders if not re.fullmatch("[A-Z][a-z]+", text)}
         titles = self.cells.get(WorkField.title_main)
-        others = [self.cells[other] for other in TITLE_FIELDS if other in self.cells and other is not column]
+        alt_titles = [
+            self.cells[other] for other in TITLE_FIELDS if other in self.cells and other is not column
+        ]
         emptied = {
             index: text
             for index, text in self._find_cells(column, placeholders)
             if column not in TITLE_FIELDS
-            or (any(cells[index].strip() for cells in others) and not (titles and titles[index] == text))
+            or (any(cells[index].strip() for cells in alt_titles) and not (titles and titles[index] == text))
         }
         if not emptied:
             return
@@ -327,16 +332,16 @@ class _ColumnResolver:
             for text in texts
             if (match := _BARE_NUMBER.fullmatch(text))
         }
-        small = [text for text, number in numbers.items() if 0 < number <= 1]
-        if not small:
+        ambiguous = [text for text, number in numbers.items() if 0 < number <= 1]
+        if not ambiguous:
             return
-        says_percent = bool(_PERCENT_HEADING.search(heading))
+        has_percent_heading = bool(_PERCENT_HEADING.search(heading))
         has_large = any(1 < number <= 100 for number in numbers.values())
-        unit = "percent" if says_percent or has_large else "fraction"
-        if says_percent != has_large:
+        unit = "percent" if has_percent_heading or has_large else "fraction"
+        if has_percent_heading != has_large:
             prompt = msg(
                 "How should shares such as “%(text)s” in the column “%(column)s” be interpreted?",
-                text=small[0],
+                text=ambiguous[0],
                 column=heading,
             )
             options = {
@@ -345,7 +350,7 @@ class _ColumnResolver:
             }
             unit = self._ask("share-unit", prompt, options, unit)
         if unit == "percent":
-            self._replace(column, {text: f"{text.strip()}%" for text in small})
+            self._replace(column, {text: f"{text.strip()}%" for text in ambiguous})
 
     def _resolve_words(
         self,

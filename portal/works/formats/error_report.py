@@ -25,7 +25,7 @@ class ErrorReportFile:
     suffix: str
 
     def get_file_name(self, given: str) -> str:
-        """Return the report's file name, derived from the uploaded file's name."""
+        """Return the report's file name, derived from the uploaded file's name, *given*."""
         return f"{given.rpartition('.')[0] or given}.{self.suffix}"
 
 
@@ -72,12 +72,12 @@ def _write_xlsx(remarks: Sequence[str], grid: Grid) -> bytes:
     options = {"constant_memory": True, "strings_to_formulas": False, "strings_to_urls": False}
     with xlsxwriter.Workbook(out, options) as book:
         sheet = book.add_worksheet()
-        marked = book.add_format({"bg_color": "#FCE4E4", "text_wrap": True})
+        error_format = book.add_format({"bg_color": "#FCE4E4", "text_wrap": True})
         sheet.set_column(0, 0, 50)
         for number, row in enumerate(_annotate_rows(remarks, grid)):
             for position, cell in enumerate(row):
                 if cell:
                     sheet.write_string(
-                        number, position, escape_formula(cell), marked if position == 0 else None
+                        number, position, escape_formula(cell), error_format if position == 0 else None
                     )
     return out.getvalue()

@@ -50,6 +50,7 @@ class RowValidator:
     """Validate a table's rows in batches, and collect the works, errors and warnings.
 
     *long_lines* have surplus empty cells. An unreadable cell there suggests that the row has shifted.
+    ``left_out`` counts the invalid rows, and ``unread`` holds their cell texts.
     """
 
     def __init__(self, table: MappedTable, resolved: ResolvedColumns, long_lines: Collection[int]) -> None:

@@ -223,8 +223,8 @@ def read_works_file(
     table = map_table(source, WORKS_SCHEMA, choices)
     mapping, total = ColumnMapping.from_report(table.layout), len(table.lines)
     if not total and table.layout.total <= mapping.row + 1:
-        last = source.grid.lines[mapping.row] if mapping.row >= 0 else 0
-        raise ReadError(msg("There is no data below the header row."), line=last + 1, column=1)
+        header_line = source.grid.lines[mapping.row] if mapping.row >= 0 else 0
+        raise ReadError(msg("There is no data below the header row."), line=header_line + 1, column=1)
     resolved = ResolvedColumns({})
     if mapping.has_title:
         told(0, total)
@@ -262,8 +262,8 @@ def _find_long_lines(grid: Grid, header_row: int) -> frozenset[int]:
     """Return the lines of a text file that have more cells than both the header and most other lines."""
     if not grid.lengths or header_row < 0:
         return frozenset()
-    usual = max(grid.lengths[header_row], median_low(grid.lengths))
-    return frozenset(compress(grid.lines, map(usual.__lt__, grid.lengths)))
+    usual_length = max(grid.lengths[header_row], median_low(grid.lengths))
+    return frozenset(compress(grid.lines, map(usual_length.__lt__, grid.lengths)))
 
 
 def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]:

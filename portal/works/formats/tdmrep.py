@@ -53,8 +53,8 @@ def group_by_site(addresses: Iterable[str]) -> tuple[TdmSite, ...]:
     HTTP and HTTPS URLs of one server form a single site, whose policy URL uses HTTPS.
     """
     by_server: dict[str, tuple[set[str], set[str]]] = {}
-    for address in addresses:
-        parts = _split_url(address)
+    for url in addresses:
+        parts = _split_url(url)
         if parts is not None:
             scheme, server, location = parts
             schemes, locations = by_server.setdefault(server, (set(), set()))

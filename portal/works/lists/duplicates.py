@@ -50,7 +50,7 @@ class DuplicatePair:
 
 @dataclass(frozen=True)
 class DuplicatesView:
-    """The first duplicate pairs and their total number.
+    """The first duplicate pairs and their total number (``found``).
 
     ``looked`` is whether the list has been scanned; a long list is scanned only on request. ``current`` is
     whether the list is unchanged since the scan.
@@ -76,17 +76,17 @@ def list_duplicate_works(session: Session, act: Actor, *, campaign_id: str, memb
     row = find_own_list(session, act, Permission.works_read, campaign_id, member_id)
     if row is None:
         return DuplicatesView((), 0, looked=True, current=True)
-    current = True
+    is_current = True
     if needs_background_scan(session, row):
         scan = session.get(DuplicateScan, row.id)
         if scan is None:
             return DuplicatesView((), 0, looked=False, current=False)
-        pairs, current = list(_recheck_pairs(session, row, scan.found)), scan.version == row.version
+        pairs, is_current = list(_recheck_pairs(session, row, scan.found)), scan.version == row.version
     else:
         pairs = list(_find_pairs(*load_draft_works(session, row.id)))
     distinct_pairs = _load_distinct_pairs(session, member_id)
     remaining = [pair for pair in pairs if pair_digest(pair.first.row, pair.second.row) not in distinct_pairs]
-    return DuplicatesView(tuple(remaining[:MAX_SHOWN_PAIRS]), len(remaining), looked=True, current=current)
+    return DuplicatesView(tuple(remaining[:MAX_SHOWN_PAIRS]), len(remaining), looked=True, current=is_current)
 
 
 def needs_background_scan(session: Session, row: WorksList) -> bool:

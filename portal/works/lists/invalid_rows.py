@@ -54,12 +54,12 @@ def get_invalid_row(
         raise NotFound
     view = _to_view(lists.load_invalid_row(session, row, number))
     code = view.cells.get(WorkField.code, "").strip()
-    same = session.scalars(
+    matches = session.scalars(
         sa.select(DraftWork).where(DraftWork.list_id == row.id, DraftWork.code == code).limit(2)
     ).all()
-    if not code or len(same) != 1:
+    if not code or len(matches) != 1:
         return view
-    return replace(view, target=NumberedRow(same[0].number, to_work_row(same[0])))
+    return replace(view, target=NumberedRow(matches[0].number, to_work_row(matches[0])))
 
 
 def delete_invalid_rows(
@@ -71,11 +71,11 @@ def delete_invalid_rows(
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     row = lists.open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
-    chosen = [InvalidRow.list_id == row.id]
+    conditions = [InvalidRow.list_id == row.id]
     if number is not None:
-        chosen.append(InvalidRow.number == lists.load_invalid_row(session, row, number).number)
+        conditions.append(InvalidRow.number == lists.load_invalid_row(session, row, number).number)
     undo.save_undo_point(session, act, row, taken=sa.false(), added_from=None, mending=True)
-    deleted = session.scalars(sa.delete(InvalidRow).where(*chosen).returning(InvalidRow.number)).all()
+    deleted = session.scalars(sa.delete(InvalidRow).where(*conditions).returning(InvalidRow.number)).all()
     lists.mark_list_changed(row, act)
     log.append(session, act, "works:row:deleted", row.id, {"to_mend": len(deleted), "version": row.version})
     return len(deleted)

@@ -83,8 +83,8 @@ def save_readings(
     require_permission(act, Permission.works_edit, member_id=member_id)
     texts = _validate_readings(given)
     row = lists.open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
-    chosen = sa.and_(DraftWork.list_id == row.id, DraftWork.number.in_(texts), DraftWork.reading == "")
-    works = session.scalars(sa.select(DraftWork).where(chosen).order_by(DraftWork.number)).all()
+    condition = sa.and_(DraftWork.list_id == row.id, DraftWork.number.in_(texts), DraftWork.reading == "")
+    works = session.scalars(sa.select(DraftWork).where(condition).order_by(DraftWork.number)).all()
     if not works:
         return 0
     numbers = [work.number for work in works]

@@ -139,7 +139,7 @@ def get_draft_page(
     there is one), ``kind`` or ``year``. *only* restricts the result to these row numbers.
     """
     require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
-    chosen = None if only is None else tuple(only)
+    numbers = None if only is None else tuple(only)
     return _load_draft_page(
         session,
         campaign_id,
@@ -149,7 +149,7 @@ def get_draft_page(
         sort=sort,
         descending=descending,
         page=page,
-        only=chosen,
+        only=numbers,
     )
 
 
@@ -195,10 +195,10 @@ def _load_draft_page(
         sa.select(DraftWork.number).where(*(where if sort == "title" else by_primary_key)).order_by(*order)
     )
     numbers = session.scalars(query.limit(DRAFT_PAGE_SIZE).offset(offset)).all()
-    chosen = session.scalars(
+    page_works = session.scalars(
         sa.select(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(numbers))
     )
-    return RowsPage(order_by_numbers(numbers, chosen), page, pages, total)
+    return RowsPage(order_by_numbers(numbers, page_works), page, pages, total)
 
 
 @db.prepared_query
@@ -293,7 +293,7 @@ def save_row(
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     problems: list[FieldError] = []
-    work = parse_work_row(cells, lambda column, why: problems.append(FieldError(column.value, why)))
+    work = parse_work_row(cells, lambda column, error: problems.append(FieldError(column.value, error)))
     if work is None:
         raise ValidationError(problems)
     row = open_list_for_editing(session, act, campaign_id, member_id, shown=shown)

@@ -38,12 +38,12 @@ def save_undo_point(
     """
     discard_undo_point(session, row)
     snapshot_id = new_id()
-    chosen = sa.select(
+    source = sa.select(
         sa.literal(snapshot_id, type_=_STAGED["upload_id"].type),
         _WORK["number"],
         *(_WORK[name] for name in COPIED_COLUMNS),
     ).where(_WORK["list_id"] == row.id, taken)
-    session.execute(sa.insert(StagedWork).from_select(["upload_id", "number", *COPIED_COLUMNS], chosen))
+    session.execute(sa.insert(StagedWork).from_select(["upload_id", "number", *COPIED_COLUMNS], source))
     session.add(
         UndoRecord(
             list_id=row.id,
@@ -70,10 +70,10 @@ _INVALID_ROW_FIELDS: Final = ("number", "line", "cells", "problems")
 
 def discard_undo_point(session: Session, row: WorksList) -> None:
     """Delete the list's undo data."""
-    old = session.get(UndoRecord, row.id)
-    if old is not None:
-        session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == old.kept_id))
-        session.delete(old)
+    record = session.get(UndoRecord, row.id)
+    if record is not None:
+        session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == record.kept_id))
+        session.delete(record)
         session.flush()
 
 
@@ -84,24 +84,24 @@ def can_undo_change(session: Session, row: WorksList) -> bool:
 
 def restore_undo_point(session: Session, row: WorksList) -> None:
     """Restore the rows to their state before the last change. Check `can_undo_change` first."""
-    last = session.get_one(UndoRecord, row.id)
-    if last.added_from is not None:
+    record = session.get_one(UndoRecord, row.id)
+    if record.added_from is not None:
         session.execute(
-            sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number >= last.added_from)
+            sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number >= record.added_from)
         )
-    chosen = sa.select(
+    source = sa.select(
         sa.literal(row.id, type_=_WORK["list_id"].type),
         _STAGED["number"],
-        *(_STAGED[n] for n in COPIED_COLUMNS),
-    ).where(_STAGED["upload_id"] == last.kept_id)
-    restored_numbers = sa.select(_STAGED["number"]).where(_STAGED["upload_id"] == last.kept_id)
+        *(_STAGED[name] for name in COPIED_COLUMNS),
+    ).where(_STAGED["upload_id"] == record.kept_id)
+    restored_numbers = sa.select(_STAGED["number"]).where(_STAGED["upload_id"] == record.kept_id)
     session.execute(
         sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(restored_numbers))
     )
-    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *COPIED_COLUMNS], chosen))
-    if last.added_from == 1:
+    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *COPIED_COLUMNS], source))
+    if record.added_from == 1:
         remarks.clear_remark_positions(session, row)
-    if last.to_mend is not None:
+    if record.to_mend is not None:
         session.execute(sa.delete(InvalidRow).where(InvalidRow.list_id == row.id))
-        session.add_all(InvalidRow(list_id=row.id, **values) for values in last.to_mend)
+        session.add_all(InvalidRow(list_id=row.id, **values) for values in record.to_mend)
     discard_undo_point(session, row)

@@ -72,7 +72,7 @@ _DAY_MS: Final = 24 * 3600 * 1000
 class UploadComparison:
     """A file's rows compared with the list at ``version``: existing works, and repeats in the file.
 
-    ``gone`` counts the listed works that are missing from the file.
+    ``gone`` counts the listed works that are missing from the file. ``repeated`` is as in `UploadPreview`.
     """
 
     pairs: ImportMatches
@@ -121,14 +121,14 @@ def stage_upload_rows(
 ) -> None:
     """Stage the rows at positions ``first:last``. `save_upload` attaches them to a list."""
     batch = slice(first, last)
-    more = {"target": pairs.targets[batch], "same": pairs.same[batch]}
+    extra_columns = {"target": pairs.targets[batch], "same": pairs.same[batch]}
     insert_works(
         session,
         StagedWork.__table__,
         {"upload_id": upload_id},
         pairs.works[batch],
         first=first + 1,
-        more=more,
+        more=extra_columns,
     )
 
 
@@ -281,58 +281,58 @@ def confirm_upload(
         )
     content = _unpack_content(upload)
     require_list_capacity(session, row, content["new"] if add else upload.rows, add=add)
-    before = max_row_number(session, row.id) if add else 0
+    offset = max_row_number(session, row.id) if add else 0
     staged = StagedWork.__table__.columns
     in_upload = staged["upload_id"] == upload.upload_id
     replaced = DraftWork.number.in_(
         sa.select(staged["target"]).where(in_upload, staged["target"].is_not(None), ~staged["same"])
     )
     undo.save_undo_point(
-        session, act, row, taken=replaced if add else sa.true(), added_from=before + 1, mending=True
+        session, act, row, taken=replaced if add else sa.true(), added_from=offset + 1, mending=True
     )
     session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, replaced if add else sa.true()))
     if not add:
         remarks.clear_remark_positions(session, row)
     _delete_superseded_invalid_rows(session, row, upload, content["unread"] if add else None)
-    _copy_staged_rows(session, upload.upload_id, row.id, before, add=add)
+    _copy_staged_rows(session, upload.upload_id, row.id, offset, add=add)
     _store_invalid_rows(session, row, content["unread"])
-    number = content["new"] + content["changed"] if add else upload.rows
+    count = content["new"] + content["changed"] if add else upload.rows
     _delete_upload(session, row)
     mark_list_changed(row, act)
     log.append(
-        session, act, "works:list:filled", row.id, {"rows": number, "added": add, "version": row.version}
+        session, act, "works:list:filled", row.id, {"rows": count, "added": add, "version": row.version}
     )
-    return number
+    return count
 
 
-def _copy_staged_rows(session: Session, upload_id: str, list_id: str, before: int, *, add: bool) -> None:
-    """Copy the staged rows into the list, within the database."""
+def _copy_staged_rows(session: Session, upload_id: str, list_id: str, offset: int, *, add: bool) -> None:
+    """Copy the staged rows into the list, within the database. New rows are numbered after *offset*."""
     work, staged = DraftWork.__table__.columns, StagedWork.__table__.columns
 
-    number = staged["number"] + before
-    chosen = sa.select(
+    number = staged["number"] + offset
+    source = sa.select(
         sa.literal(list_id, type_=work["list_id"].type),
         sa.func.coalesce(staged["target"], number) if add else number,
         *(staged[name] for name in undo.COPIED_COLUMNS),
     ).where(staged["upload_id"] == upload_id)
     if add:
-        chosen = chosen.where(~staged["same"])
-    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *undo.COPIED_COLUMNS], chosen))
+        source = source.where(~staged["same"])
+    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *undo.COPIED_COLUMNS], source))
 
 
 def _delete_superseded_invalid_rows(
-    session: Session, row: WorksList, upload: Upload, unread: Sequence[Mapping[str, Any]] | None
+    session: Session, row: WorksList, upload: Upload, new_invalid: Sequence[Mapping[str, Any]] | None
 ) -> None:
-    """Delete earlier invalid rows that the new file has again, valid or not; all if *unread* is None."""
+    """Delete earlier invalid rows that the new file repeats, valid or not; all if *new_invalid* is None."""
     invalid_rows = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id)).all()
-    if unread is not None and invalid_rows:
+    if new_invalid is not None and invalid_rows:
         names = {_raw_row_key(invalid_row.cells) for invalid_row in invalid_rows}
         staged = sa.select(StagedWork.code, StagedWork.title).where(
             StagedWork.upload_id == upload.upload_id,
             sa.or_(StagedWork.code.in_(names), StagedWork.title.in_(names)),
         )
         resubmitted = {name for staged_row in session.execute(staged) for name in staged_row} | {
-            _raw_row_key(entry["cells"]) for entry in unread
+            _raw_row_key(entry["cells"]) for entry in new_invalid
         }
         invalid_rows = [
             invalid_row for invalid_row in invalid_rows if _raw_row_key(invalid_row.cells) in resubmitted
@@ -348,12 +348,12 @@ def _raw_row_key(cells: Mapping[str, str]) -> str:
     return next(filter(None, names), "\n".join(sorted(cells.values())))
 
 
-def _store_invalid_rows(session: Session, row: WorksList, unread: Sequence[Mapping[str, Any]]) -> None:
+def _store_invalid_rows(session: Session, row: WorksList, entries: Sequence[Mapping[str, Any]]) -> None:
     last = session.scalar(sa.select(sa.func.max(InvalidRow.number)).where(InvalidRow.list_id == row.id)) or 0
     db.bulk_insert(
         session,
         InvalidRow.__table__,
-        ({"list_id": row.id, "number": n, **entry} for n, entry in enumerate(unread, last + 1)),
+        ({"list_id": row.id, "number": n, **entry} for n, entry in enumerate(entries, last + 1)),
     )
 
 
@@ -365,9 +365,9 @@ def discard_upload(session: Session, act: Actor, *, campaign_id: str, member_id:
 
 
 def _delete_upload(session: Session, row: WorksList) -> None:
-    old = session.scalar(sa.select(Upload.upload_id).where(Upload.list_id == row.id))
-    if old is not None:
-        session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == old))
+    upload_id = session.scalar(sa.select(Upload.upload_id).where(Upload.list_id == row.id))
+    if upload_id is not None:
+        session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == upload_id))
         session.execute(sa.delete(Upload).where(Upload.list_id == row.id))
 
 
@@ -387,7 +387,7 @@ def clean_up_staged_rows(session: Session, act: Actor) -> int:
 # --- Stored parse results ---
 
 
-def _pack_content(result: ReadResult, compared: UploadComparison) -> bytes:
+def _pack_content(result: ReadResult, comparison: UploadComparison) -> bytes:
     problems: dict[int, list[Any]] = {}
     for problem in result.problems:
         problems.setdefault(problem.line, []).append(
@@ -414,10 +414,10 @@ def _pack_content(result: ReadResult, compared: UploadComparison) -> bytes:
         "top": result.top,
         "choices": choices_to_json(replace(result.options, remembered={}).as_choices()),
         "report": report_to_json(result.report),
-        "repeated": compared.repeated,
-        "new": compared.pairs.new_count,
-        "changed": compared.pairs.changed,
-        "gone": compared.gone,
+        "repeated": comparison.repeated,
+        "new": comparison.pairs.new_count,
+        "changed": comparison.pairs.changed,
+        "gone": comparison.gone,
     }
     return zlib.compress(json.dumps(content, ensure_ascii=False, separators=(",", ":")).encode(), 1)
 
@@ -449,7 +449,7 @@ def _load_report(upload: Upload, content: Mapping[str, Any]) -> ImportReport:
 def _mapping_from_json(value: Sequence[Any]) -> ColumnMapping:
     row, names, columns, guessed = value
     return ColumnMapping(
-        row, tuple(names), tuple(WorkField(c) if c else None for c in columns), frozenset(guessed)
+        row, tuple(names), tuple(WorkField(key) if key else None for key in columns), frozenset(guessed)
     )
 
 

@@ -79,16 +79,17 @@ def match_imported_works(
     works = _restore_ignored_cells(
         there, _fill_missing_fields(there, given, matches, columns), matches, ignored
     )
-    old, current = (
+    old_columns, new_columns = (
         [there.fields[name] for name in COMPARED_FIELDS],
         [works.fields[name] for name in COMPARED_FIELDS],
     )
-    same = tuple(
-        position is not None and all(a[position] == b[index] for a, b in zip(old, current, strict=True))
+    unchanged = tuple(
+        position is not None
+        and all(old[position] == new[index] for old, new in zip(old_columns, new_columns, strict=True))
         for index, position in enumerate(matches)
     )
     return ImportMatches(
-        works, tuple(None if position is None else numbers[position] for position in matches), same
+        works, tuple(None if position is None else numbers[position] for position in matches), unchanged
     )
 
 
@@ -102,14 +103,14 @@ def _match_remaining(
 ) -> None:
     """Match by key those of the imported works at *indexes* that have no entry in *matches* yet."""
     unmatched = sorted(set(range(len(existing))) - set(matches))
-    new = [index for index in indexes if matches[index] is None]
-    if unmatched and new:
+    pending = [index for index in indexes if matches[index] is None]
+    if unmatched and pending:
         positions = _match_by_keys(
             WorkColumns.from_rows(existing[position] for position in unmatched),
-            WorkColumns.from_rows(imported[index] for index in new),
+            WorkColumns.from_rows(imported[index] for index in pending),
             by_title=by_title,
         )
-        for index, position in zip(new, positions, strict=True):
+        for index, position in zip(pending, positions, strict=True):
             matches[index] = None if position is None else unmatched[position]
 
 
@@ -281,14 +282,14 @@ def match_list_versions(before: WorkColumns, after: WorkColumns) -> list[int | N
     """
     targets = match_identical(before, after, COMPARED_FIELDS)  # This usually matches nearly all works.
     unmatched = sorted(set(range(len(before))) - set(targets))
-    new = [position for position, target in enumerate(targets) if target is None]
-    if unmatched and new:
+    pending = [position for position, target in enumerate(targets) if target is None]
+    if unmatched and pending:
         unmatched_before, unmatched_after = (
             WorkColumns.from_rows(before[index] for index in unmatched),
-            WorkColumns.from_rows(after[position] for position in new),
+            WorkColumns.from_rows(after[position] for position in pending),
         )
         for position, target in zip(
-            new, match_imported_works(unmatched_before, unmatched, unmatched_after).targets, strict=True
+            pending, match_imported_works(unmatched_before, unmatched, unmatched_after).targets, strict=True
         ):
             targets[position] = target
         _match_leniently(before, after, targets, set(unmatched) - set(targets))

@@ -50,8 +50,8 @@ def find_duplicate_pairs(works: WorkColumns) -> tuple[SimilarPair, ...]:
     keys = build_match_keys(works)
     certain = {}
     for pair in find_repeated_rows(works):
-        common = next(key for key in keys[pair[0]] if key in keys[pair[1]])
-        if reason := _describe_shared_key(common, works[pair[0]], works[pair[1]]):
+        shared_key = next(key for key in keys[pair[0]] if key in keys[pair[1]])
+        if reason := _describe_shared_key(shared_key, works[pair[0]], works[pair[1]]):
             certain[pair] = SimilarPair(*pair, 100, reason)
     return (*certain.values(), *find_similar_titles(works, besides=certain.keys()))
 
@@ -112,9 +112,9 @@ def _are_distinct(first: WorkRow, second: WorkRow) -> bool:
     if are_certainly_different(first, second):
         return True
     titles = [(getattr(first, name), getattr(second, name)) for name in _TITLES]
-    both = [pair for pair in titles if all(pair) and pair[0] != pair[1]]
+    differing = [pair for pair in titles if all(pair) and pair[0] != pair[1]]
     return any(
-        _find_part_markers(a) != _find_part_markers(b) for a, b in map(normalize_titles, both) if a and b
+        _find_part_markers(a) != _find_part_markers(b) for a, b in map(normalize_titles, differing) if a and b
     )
 
 
@@ -175,7 +175,8 @@ def _is_typo(first: str, second: str) -> bool:
     """Return True if titles differ only within words. An extra or different word means another work."""
     words = [first.split(), second.split()]
     differing = [
-        "".join(w for w in words[n] if w not in words[1 - n] and w not in _STOPWORDS) for n in (0, 1)
+        "".join(word for word in words[n] if word not in words[1 - n] and word not in _STOPWORDS)
+        for n in (0, 1)
     ]
     return differing == ["", ""] or ratio(*differing) >= MIN_WORD_SIMILARITY
 

@@ -92,8 +92,8 @@ def build_match_keys(works: WorkColumns) -> list[tuple[str, ...]]:
     """Return `get_match_keys` for each work, normalizing all titles in one batch."""
     fields = works.fields
     columns = [fields["title"], fields["title_ja"], fields["title_en"]]
-    others = _matchable_other_titles(fields["other_titles"])
-    texts = list(dict.fromkeys(chain(*columns, *others.values())))
+    other_titles = _matchable_other_titles(fields["other_titles"])
+    texts = list(dict.fromkeys(chain(*columns, *other_titles.values())))
     keys = dict(zip(texts, title_keys(texts), strict=True))
     years = (day[:4] for day in fields["published"])
     prefixes = [f"title:{kind}:{year}:" for kind, year in zip(fields["kind"], years, strict=True)]
@@ -109,9 +109,9 @@ def build_match_keys(works: WorkColumns) -> list[tuple[str, ...]]:
             keys_per_work[position] = _dedupe_keys(
                 [f"id:{identifier.key}" for identifier in identifiers] + list(keys_per_work[position])
             )
-    for position, titles in others.items():
-        more = [prefixes[position] + keys[text] for text in titles if keys[text]]
-        keys_per_work[position] = _dedupe_keys([*keys_per_work[position], *more])
+    for position, titles in other_titles.items():
+        extra_keys = [prefixes[position] + keys[text] for text in titles if keys[text]]
+        keys_per_work[position] = _dedupe_keys([*keys_per_work[position], *extra_keys])
     return keys_per_work
 
 
@@ -173,7 +173,7 @@ def _hash_key(key: str) -> bytes:
 
 
 def unpack_match_keys(packed: bytes, size: str = "q") -> array[int]:
-    """Unpack the keys from `pack_match_keys`, or the numbers if *size* is ``i``."""
+    """Unpack the keys from `pack_match_keys`, or the numbers if the type code *size* is ``i``."""
     values = array(size)
     values.frombytes(packed)
     return to_little_endian(values)
@@ -190,8 +190,8 @@ def are_certainly_different(one: WorkRow, other: WorkRow) -> bool:
     """Return True if identifiers, URLs or seasons show that two similarly titled rows are distinct."""
     if one.identifiers and other.identifiers:
         ours, theirs = (_omit_registrations(row.identifiers) for row in (one, other))
-        if {i.scheme for i in ours} & {i.scheme for i in theirs}:
-            return not {i.key for i in ours} & {i.key for i in theirs}
+        if {item.scheme for item in ours} & {item.scheme for item in theirs}:
+            return not {item.key for item in ours} & {item.key for item in theirs}
     if one.url and other.url:
         first, second = url_match_key(one.url), url_match_key(other.url)
         if first and second and _get_host(first) == _get_host(second):
@@ -256,7 +256,7 @@ def find_shared_works(
         SharedWork(
             name,
             tuple(
-                sorted((rows[p] for p in row_positions), key=lambda entry: (entry.member_id, entry.number))
+                sorted((rows[i] for i in row_positions), key=lambda entry: (entry.member_id, entry.number))
             ),
         )
         for name, row_positions in zip(names, shared_groups, strict=True)
@@ -319,8 +319,8 @@ def _iter_matching_pairs(
         for position in row_positions[1:]:
             yield (other if rows[position].member_id == rows[first].member_id else first), position
         return
-    for at, first in enumerate(row_positions):
-        for second in row_positions[at + 1 :]:
+    for offset, first in enumerate(row_positions):
+        for second in row_positions[offset + 1 :]:
             first_entry, second_entry = rows[first], rows[second]
             if first_entry.member_id != second_entry.member_id and not are_certainly_different(
                 first_entry.row, second_entry.row
@@ -355,11 +355,11 @@ def find_repeated_rows(rows: Iterable[WorkRow]) -> tuple[tuple[int, int], ...]:
     repeated_keys = {key for key, number in Counter(chain.from_iterable(keys)).items() if number > 1}
     first_index: dict[str, int] = {}
     pairs: list[tuple[int, int]] = []
-    for position in (at for at, work_keys in enumerate(keys) if not repeated_keys.isdisjoint(work_keys)):
+    for position in (i for i, work_keys in enumerate(keys) if not repeated_keys.isdisjoint(work_keys)):
         earlier = {first_index.setdefault(key, position) for key in keys[position]} - {position}
         if earlier:
             row = works[position]
-            same = (at for at in sorted(earlier) if not are_certainly_different(works[at], row))
-            if (first := next(same, None)) is not None:
+            matches = (i for i in sorted(earlier) if not are_certainly_different(works[i], row))
+            if (first := next(matches, None)) is not None:
                 pairs.append((first, position))
     return tuple(pairs)

@@ -60,7 +60,7 @@ def merge_work_rows(first: WorkRow, second: WorkRow) -> WorkRow:
 
 def _merge_other_titles(row: WorkRow, second: WorkRow) -> tuple[OtherTitle, ...]:
     """Combine both rows' alternative titles, adding the second row's titles that *row* lacks."""
-    lost = (
+    displaced = (
         OtherTitle(second.title),
         OtherTitle(second.title_ja, language="ja"),
         OtherTitle(second.title_en, language="en"),
@@ -69,7 +69,7 @@ def _merge_other_titles(row: WorkRow, second: WorkRow) -> tuple[OtherTitle, ...]
     seen = {row.title, row.title_ja, row.title_en, row.romanised, ""}
     titles = dict.fromkeys(row.other_titles)
     seen |= {title.text for title in titles}
-    for title in (*second.other_titles, *lost):
+    for title in (*second.other_titles, *displaced):
         if title.text not in seen:
             seen.add(title.text)
             titles[title] = None

@@ -59,7 +59,7 @@ _NUMBER_SUFFIX: Final = (
     "(?![a-z0-9])"
 )
 _NUMBER: Final = "[0-9]{1,2}|[一二三四五六七八九十]"
-_ENDS: Final = r"(?= |$)"
+_WORD_END: Final = r"(?= |$)"
 
 _SEASON_PATTERNS: Final = tuple(
     (re.compile(pattern), unit)
@@ -68,8 +68,8 @@ _SEASON_PATTERNS: Final = tuple(
         (r"(ファスト|セカンド|サド|フォス|フィフス) ?シズン", "期"),
         (rf"(?:season|シズン){_NUMBER_SUFFIX}", "期"),
         (rf"第 ?({_NUMBER}) ?(?:期|シズン)", "期"),
-        (rf"(?<![0-9第])([0-9]{{1,2}}) ?(?:期|シズン){_ENDS}", "期"),
-        (rf"(?<![a-z0-9])s([0-9]{{1,2}}){_ENDS}", "期"),
+        (rf"(?<![0-9第])([0-9]{{1,2}}) ?(?:期|シズン){_WORD_END}", "期"),
+        (rf"(?<![a-z0-9])s([0-9]{{1,2}}){_WORD_END}", "期"),
         (rf"(?<![a-z])(?:part|パト){_NUMBER_SUFFIX}", "部"),
         (rf"第 ?({_NUMBER}) ?部", "部"),
         (r"(?<![a-z0-9])(ii|iii|iv|vi|vii|viii|ix) ?$", "期"),
@@ -88,9 +88,9 @@ def title_keys(titles: Sequence[str]) -> list[str]:
     """Return each title's match key. A title of only punctuation keeps it, so that its key is not empty."""
     if not titles:
         return []
-    plain = _fold_titles(titles)
-    keys = plain.replace(" ", "").split(_SEPARATOR)
-    words = plain.split(_SEPARATOR)
+    folded = _fold_titles(titles)
+    keys = folded.replace(" ", "").split(_SEPARATOR)
+    words = folded.split(_SEPARATOR)
     for index, key in enumerate(keys):
         if not key:
             keys[index] = _punctuation_key(titles[index])

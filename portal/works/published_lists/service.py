@@ -30,7 +30,7 @@ ANSWER_OF_MATCH: Final = (MatchAnswer.member_id == ListMatch.member_id) & (Match
 
 @dataclass(frozen=True)
 class Check:
-    """A comparison with a published list. ``submission_ids`` says what was compared, by member ID.
+    """A comparison with a published list. ``submission_ids`` holds the compared lists, by member ID.
 
     ``reading`` holds serialized messages that tell staff how the file was read.
     """
@@ -49,7 +49,7 @@ class Check:
 
 @dataclass(frozen=True)
 class FoundWork:
-    """Work ``number`` of a member's submission, and what the matching row of the published list says."""
+    """Work ``number`` of a member's submission, and the values of the matching row of the published list."""
 
     member_id: str
     number: int
@@ -109,14 +109,14 @@ def save_check(session: Session, act: Actor, *, check: Check, found: Sequence[Fo
     """Store a finished comparison, which becomes the campaign's current check."""
     require_permission(act, Permission.works_accept)
     session.add(ListCheck(**asdict(check)))
-    copied = ("member_id", "number", "fingerprint", "line", "title", "creators", "identifier")
+    column_names = ("member_id", "number", "fingerprint", "line", "title", "creators", "identifier")
     db.bulk_copy(
         session,
         ListMatch.__table__,
         {
             "check_id": [check.id] * len(found),
             "key": [_build_key(check.campaign_id, work) for work in found],
-            **{name: [getattr(work, name) for work in found] for name in copied},
+            **{name: [getattr(work, name) for work in found] for name in column_names},
         },
     )
     details = {"campaign": check.campaign_id, "file": check.file_digest, "rows": check.row_count}
@@ -125,8 +125,8 @@ def save_check(session: Session, act: Actor, *, check: Check, found: Sequence[Fo
 
 def _build_key(campaign_id: str, work: FoundWork) -> str | None:
     """Identify a possible match by all that its member is shown, except the line, which may move."""
-    shown = [campaign_id, work.fingerprint, work.title, work.creators, work.identifier]
-    return None if work.by_identifier else digest_of(shown)
+    parts = [campaign_id, work.fingerprint, work.title, work.creators, work.identifier]
+    return None if work.by_identifier else digest_of(parts)
 
 
 def answer_matches(
@@ -138,13 +138,13 @@ def answer_matches(
     """
     require_permission(act, Permission.claim_mark, member_id=member_id)
     check = get_current_check(session, campaign_id)
-    own = sa.select(ListMatch.key).where(ListMatch.member_id == member_id, ListMatch.key.in_(keys))
-    if check is None or set(keys) != set(session.scalars(own.where(ListMatch.check_id == check.id))):
+    own_keys = sa.select(ListMatch.key).where(ListMatch.member_id == member_id, ListMatch.key.in_(keys))
+    if check is None or set(keys) != set(session.scalars(own_keys.where(ListMatch.check_id == check.id))):
         raise Conflict(msg("The results have changed. Check them and answer again."))
     db.lock_row(session, ListCheck, check.id)
-    chosen = MatchAnswer.member_id == member_id, MatchAnswer.key.in_(keys)
-    session.execute(sa.delete(MatchAnswer).where(*chosen, MatchAnswer.is_confirmed != confirm))
-    if changed := sorted(set(keys).difference(session.scalars(sa.select(MatchAnswer.key).where(*chosen)))):
+    where = MatchAnswer.member_id == member_id, MatchAnswer.key.in_(keys)
+    session.execute(sa.delete(MatchAnswer).where(*where, MatchAnswer.is_confirmed != confirm))
+    if changed := sorted(set(keys).difference(session.scalars(sa.select(MatchAnswer.key).where(*where)))):
         session.add_all(
             MatchAnswer(member_id=member_id, key=key, is_confirmed=confirm, answered_at=act.at)
             for key in changed
@@ -199,12 +199,14 @@ def list_results(session: Session, act: Actor, *, check: Check) -> list[Result]:
     matches = _load_matches(session, check, act.member_id)
     results = []
     for member_id, submission_id in latest.items():
-        own = [
+        own_results = [
             _build_result(member_id, work, matches.get((member_id, number)))
             for number, work in enumerate(works[checked[member_id]] if member_id in checked else (), 1)
         ]
         is_unchanged = submission_id == checked.get(member_id)
-        results += own if is_unchanged else _carry_over(member_id, own, list(works[submission_id]))
+        results += (
+            own_results if is_unchanged else _carry_over(member_id, own_results, list(works[submission_id]))
+        )
     order = {outcome: position for position, outcome in enumerate(Outcome)}
     return sorted(results, key=lambda result: order[result.outcome])
 
@@ -213,8 +215,8 @@ def _load_matches(
     session: Session, check: Check, member_id: str | None
 ) -> Mapping[tuple[str, int], sa.Row[Any]]:
     query = sa.select(ListMatch.__table__, MatchAnswer.is_confirmed).outerjoin(MatchAnswer, ANSWER_OF_MATCH)
-    whose = sa.true() if member_id is None else ListMatch.member_id == member_id
-    rows = session.execute(query.where(ListMatch.check_id == check.id, whose))
+    member_filter = sa.true() if member_id is None else ListMatch.member_id == member_id
+    rows = session.execute(query.where(ListMatch.check_id == check.id, member_filter))
     return {(row.member_id, row.number): row for row in rows}
 
 
@@ -227,7 +229,8 @@ def _build_result(member_id: str, work: WorkRow, match: sa.Row[Any] | None) -> R
 
 def _carry_over(member_id: str, checked: list[Result], works: list[WorkRow]) -> list[Result]:
     """Return the results for *works*, submitted after the check. An unchanged work keeps its result."""
-    earlier = {get_fingerprint(result.work): result for result in checked}
+    by_fingerprint = {get_fingerprint(result.work): result for result in checked}
     return [
-        earlier.get(get_fingerprint(work)) or Result(member_id, work, Outcome.not_checked) for work in works
+        by_fingerprint.get(get_fingerprint(work)) or Result(member_id, work, Outcome.not_checked)
+        for work in works
     ]

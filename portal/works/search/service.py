@@ -104,12 +104,12 @@ def find_works(
 
 
 def _search_own_lists(
-    session: Session, member_id: str, words: SearchTerms, first: int, number: int
+    session: Session, member_id: str, terms: SearchTerms, offset: int, limit: int
 ) -> WorkSearchResults:
     where = (
         DraftWork.list_id == WorksList.id,
         WorksList.member_id == member_id,
-        db.search_condition(DraftWork.search, words),
+        db.search_condition(DraftWork.search, terms),
     )
     query = (
         sa.select(DraftWork.list_id, DraftWork.number, DraftWork.search).where(*where).limit(MAX_RANKED_WORKS)
@@ -118,7 +118,7 @@ def _search_own_lists(
     total = len(texts)
     if total == MAX_RANKED_WORKS:
         total = session.scalar(sa.select(sa.func.count()).select_from(DraftWork).where(*where)) or 0
-    row_keys = _rank_and_slice(texts, words, first, number)
+    row_keys = _rank_and_slice(texts, terms, offset, limit)
     page_keys = _keys_as_table(row_keys)
     rows = session.execute(
         sa.select(WorksList.campaign_id, DraftWork)
@@ -134,13 +134,13 @@ def _search_own_lists(
     return WorkSearchResults(tuple(works[key] for key in row_keys if key in works), total, more=False)
 
 
-def _search_submissions(session: Session, words: SearchTerms, first: int, number: int) -> WorkSearchResults:
-    candidates = _find_candidates(session, words)
-    total, exact = sum(bits.bit_count() for bits in candidates.values()), bigram_index.is_exact_query(words)
+def _search_submissions(session: Session, terms: SearchTerms, offset: int, limit: int) -> WorkSearchResults:
+    candidates = _find_candidates(session, terms)
+    total, exact = sum(bits.bit_count() for bits in candidates.values()), bigram_index.is_exact_query(terms)
     if total > MAX_RANKED_WORKS and not exact:
         # The bigrams are common, as in codes with many zeros, so a sequential scan is faster than lookups.
         query = sa.select(SubmittedText.submission_id, SubmittedText.number, SubmittedText.text).where(
-            SubmittedText.submission_id.in_(candidates), db.search_condition(SubmittedText.text, words)
+            SubmittedText.submission_id.in_(candidates), db.search_condition(SubmittedText.text, terms)
         )
         texts = [((owner, n), text) for owner, n, text in session.execute(query.limit(MAX_RANKED_WORKS))]
         total = len(texts)
@@ -150,9 +150,9 @@ def _search_submissions(session: Session, words: SearchTerms, first: int, number
             for submission_id in sorted(candidates, reverse=True)
             for n in islice(bigram_index.iter_set_bits(candidates[submission_id]), MAX_RANKED_WORKS)
         ][:MAX_RANKED_WORKS]
-        texts = bigram_index.filter_true_matches(_load_texts(session, inspected), words)
+        texts = bigram_index.filter_true_matches(_load_texts(session, inspected), terms)
         total = total if exact else len(texts)
-    row_keys = _rank_and_slice(texts, words, first, number)
+    row_keys = _rank_and_slice(texts, terms, offset, limit)
     page_keys = _keys_as_table(row_keys)
     rows = session.execute(
         sa.select(Submission.campaign_id, Submission.member_id, SubmittedWork)
@@ -177,17 +177,17 @@ def _search_submissions(session: Session, words: SearchTerms, first: int, number
     )
 
 
-def _find_candidates(session: Session, words: SearchTerms) -> dict[str, int]:
+def _find_candidates(session: Session, terms: SearchTerms) -> dict[str, int]:
     """Return, by submission, the bitmap of works that have all the query's bigrams."""
-    pairs = {gram for forms in words for form in forms for gram in bigram_index.query_bigrams(form)}
+    grams = {gram for forms in terms for form in forms for gram in bigram_index.query_bigrams(form)}
     query = sa.select(WorkBigram.submission_id, WorkBigram.gram, WorkBigram.numbers).where(
-        WorkBigram.gram.in_(pairs)
+        WorkBigram.gram.in_(grams)
     )
     bits: dict[str, dict[str, int]] = {}
     for submission_id, gram, packed in session.execute(query):
         bits.setdefault(submission_id, {})[gram] = bigram_index.unpack_bitmap(packed)
     bitmaps = {
-        submission_id: bigram_index.find_candidate_bitmap(words, by_gram)
+        submission_id: bigram_index.find_candidate_bitmap(terms, by_gram)
         for submission_id, by_gram in bits.items()
     }
     return {submission_id: bitmap for submission_id, bitmap in bitmaps.items() if bitmap}
@@ -207,12 +207,12 @@ def _load_texts(session: Session, row_keys: Sequence[WorkRowKey]) -> Iterable[tu
 
 
 def _rank_and_slice(
-    texts: Iterable[tuple[WorkRowKey, str]], words: SearchTerms, first: int, number: int
+    texts: Iterable[tuple[WorkRowKey, str]], terms: SearchTerms, offset: int, limit: int
 ) -> list[WorkRowKey]:
     in_order = sorted(
-        texts, key=lambda match: (rank_search_match(match[1], words), len(match[1]), match[1], match[0])
+        texts, key=lambda match: (rank_search_match(match[1], terms), len(match[1]), match[1], match[0])
     )
-    return [key for key, _ in in_order[first : first + number]]
+    return [key for key, _ in in_order[offset : offset + limit]]
 
 
 def _keys_as_table(row_keys: Sequence[WorkRowKey]) -> Any:

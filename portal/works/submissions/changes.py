@@ -43,7 +43,7 @@ LIST_CHANGES_TASK: Final = "works.changes"
 
 @dataclass(frozen=True)
 class ListChanges:
-    """The changes since submission ``since``. ``listed`` is None if the lists need a background task."""
+    """The changes (``listed``) since submission ``since``, or None if comparing needs a background task."""
 
     since: int
     listed: tuple[WorkDifference, ...] | None
@@ -69,12 +69,12 @@ def get_list_changes(
 ) -> ListChanges | None:
     """Compare a submission (or the member's own draft) with the previous one. Return None if none."""
     scope = {"campaign_id": campaign_id, "member_id": member_id}
-    earlier, count = _find_previous(session, act, **scope, submission_id=submission_id)
-    if earlier is None:
+    previous, count = _find_previous(session, act, **scope, submission_id=submission_id)
+    if previous is None:
         return None
-    if max(earlier.count, count) > SMALL_ROWS:
-        return ListChanges(earlier.number, None)
-    return ListChanges(earlier.number, diff_works(*_load_both_lists(session, earlier, submission_id)))
+    if max(previous.count, count) > SMALL_ROWS:
+        return ListChanges(previous.number, None)
+    return ListChanges(previous.number, diff_works(*_load_both_lists(session, previous, submission_id)))
 
 
 def _find_previous(
@@ -91,13 +91,13 @@ def _find_previous(
 
 
 def _load_both_lists(
-    session: Session, earlier: Submission, submission_id: str | None
+    session: Session, previous: Submission, submission_id: str | None
 ) -> tuple[WorkColumns, WorkColumns]:
     """Load both lists, with explicit consents."""
-    before = submissions.load_submission_rows(session, earlier.id)
+    before = submissions.load_submission_rows(session, previous.id)
     if submission_id is not None:
         return before, submissions.load_submission_rows(session, submission_id)
-    row = lists.find_list(session, earlier.campaign_id, earlier.member_id)
+    row = lists.find_list(session, previous.campaign_id, previous.member_id)
     if row is None:
         return before, WorkColumns.from_rows(())
     return before, apply_default_consent(lists.load_draft_works(session, row.id)[1], row.consent)
@@ -116,11 +116,11 @@ def write_changes_csv(listed: Sequence[WorkDifference], language: str) -> bytes:
     )
 
 
-def _iter_csv_rows(listed: Sequence[WorkDifference], language: str) -> Iterator[Sequence[str]]:
-    for change in listed:
+def _iter_csv_rows(changes: Sequence[WorkDifference], language: str) -> Iterator[Sequence[str]]:
+    for change in changes:
         if change.before is None or change.after is None:
-            row, word = (change.after, "added") if change.before is None else (change.before, "gone")
-            yield _CHANGE_LABELS[word].render(language), row.title if row else "", "", "", ""
+            row, kind = (change.after, "added") if change.before is None else (change.before, "gone")
+            yield _CHANGE_LABELS[kind].render(language), row.title if row else "", "", "", ""
             continue
         before, after = work_to_cells(change.before), work_to_cells(change.after)
         for name in change.fields:
@@ -143,20 +143,20 @@ def enqueue_changes_export(
         "member_id": member_id,
         "submission_id": submission_id,
     }
-    earlier, _count = _find_previous(session, act, **scope)
-    if earlier is None:
+    previous, _count = _find_previous(session, act, **scope)
+    if previous is None:
         raise NotFound
     version = lists.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id).version
-    onward = f"/campaigns/{campaign_id}/works" + (f"/members/{member_id}" if submission_id else "")
+    back_path = f"/campaigns/{campaign_id}/works" + (f"/members/{member_id}" if submission_id else "")
     return tasks.enqueue_task(
         session,
         act,
         kind=LIST_CHANGES_TASK,
         key=f"{LIST_CHANGES_TASK}:{submission_id or f'{campaign_id}:{member_id}:{version}'}:{act.language}",
-        title=msg("Changes since submission %(number)s", number=earlier.number),
+        title=msg("Changes since submission %(number)s", number=previous.number),
         steps=(TaskStep(msg("Load works"), 1), TaskStep(msg("Compare lists"), 3, ProgressUnit.rows)),
         payload=scope,
-        onward=NextLink(onward, msg("Back to works list")),
+        onward=NextLink(back_path, msg("Back to works list")),
     )
 
 
@@ -167,10 +167,10 @@ def make_changes_export_handler(files: TempFileStore) -> TaskHandler:
         progress.step(0)
         before, after = db.read(_load_for_comparison, act, **payload)
         progress.step(1)
-        listed = diff_works(before, after)
+        changes = diff_works(before, after)
         progress(len(after), len(after))
-        data = write_changes_csv(listed, act.language)
-        message = msg_plural("%(n)s work has changed.", "%(n)s works have changed.", len(listed))
+        data = write_changes_csv(changes, act.language)
+        message = msg_plural("%(n)s work has changed.", "%(n)s works have changed.", len(changes))
         return TaskResult(
             lambda _session, _act: message, TaskFile(files.put(data), "changes.csv", "text/csv", len(data))
         )
@@ -182,7 +182,7 @@ def _load_for_comparison(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None
 ) -> tuple[WorkColumns, WorkColumns]:
     scope = {"campaign_id": campaign_id, "member_id": member_id}
-    earlier, _count = _find_previous(session, act, **scope, submission_id=submission_id)
-    if earlier is None:
+    previous, _count = _find_previous(session, act, **scope, submission_id=submission_id)
+    if previous is None:
         raise NotFound
-    return _load_both_lists(session, earlier, submission_id)
+    return _load_both_lists(session, previous, submission_id)

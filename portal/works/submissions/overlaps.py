@@ -32,13 +32,15 @@ def store_match_keys(session: Session, submission: Submission, works: WorkColumn
     own_keys = frozenset(unpack_match_keys(keys))
     shared: set[int] = set()
     rows: list[tuple[int, str, int]] = []
-    for owner, their_keys, their_numbers in session.execute(_select_other_keys(submission)):
+    for other_id, their_keys, their_numbers in session.execute(_select_other_keys(submission)):
         other_keys = unpack_match_keys(their_keys)
         if common := own_keys.intersection(other_keys):
             shared |= common
-            new = common - _load_stored_keys(session, owner, common)
+            new = common - _load_stored_keys(session, other_id, common)
             rows += (
-                _build_key_rows(owner, new, other_keys, unpack_match_keys(their_numbers, "i")) if new else ()
+                _build_key_rows(other_id, new, other_keys, unpack_match_keys(their_numbers, "i"))
+                if new
+                else ()
             )
     if shared:
         rows += _build_key_rows(
@@ -107,7 +109,9 @@ def _stored_keys_query(submission_id: str, keys: tuple[int, ...]) -> sa.Executab
 
 
 def _build_key_rows(
-    owner: str, shared_keys: Iterable[int], keys: Iterable[int], numbers: Iterable[int]
+    submission_id: str, shared_keys: Iterable[int], keys: Iterable[int], numbers: Iterable[int]
 ) -> list[tuple[int, str, int]]:
     """Build `WorkKey` rows for the submission's works that have one of the given keys."""
-    return [(key, owner, number) for key, number in zip(keys, numbers, strict=True) if key in shared_keys]
+    return [
+        (key, submission_id, number) for key, number in zip(keys, numbers, strict=True) if key in shared_keys
+    ]

@@ -49,19 +49,19 @@ def accept_submissions(
     """Accept all these submissions, or none if any can no longer be accepted. Return their number."""
     require_permission(act, Permission.works_accept)
     submissions = [session.get(Submission, submission_id) for submission_id in set(submission_ids)]
-    chosen = [
+    in_campaign = [
         submission
         for submission in submissions
         if submission is not None and submission.campaign_id == campaign_id
     ]
-    if len(chosen) < len(submissions):
+    if len(in_campaign) < len(submissions):
         raise NotFound
     # Lock in a consistent order to avoid deadlocks.
-    for submission in sorted(chosen, key=lambda submission: submission.member_id):
+    for submission in sorted(in_campaign, key=lambda submission: submission.member_id):
         accept_submission(
             session, act, campaign_id=campaign_id, member_id=submission.member_id, submission_id=submission.id
         )
-    return len(chosen)
+    return len(in_campaign)
 
 
 def save_work_remark(
@@ -89,9 +89,9 @@ def save_work_remark(
         raise ValidationError(
             [FieldError("text", msg("The text must be %(most)s characters or fewer.", most=MAX_REMARK))]
         )
-    old = session.get(WorkRemark, (submission_id, number))
-    if old is not None:
-        session.delete(old)
+    existing = session.get(WorkRemark, (submission_id, number))
+    if existing is not None:
+        session.delete(existing)
         session.flush()
     if text:
         key = {"submission_id": submission_id, "number": number}
@@ -116,8 +116,8 @@ def return_submission(
     row, submission = _lock_for_review(session, campaign_id, member_id, submission_id)
     row.state = transition(LIST_TRANSITIONS, row.state, ListState.returned, msg("The works list"))
     row.reason, row.changed_at = reason.strip(), act.at
-    sent = remarks.mark_remarks_sent(session, act, row, submission)
-    if not row.reason and not sent:
+    remark_count = remarks.mark_remarks_sent(session, act, row, submission)
+    if not row.reason and not remark_count:
         raise ValidationError(
             [
                 FieldError(
@@ -138,14 +138,16 @@ def return_submission(
             "campaign": campaign_id,
             "member": member_id,
             "reason": digest_bytes(row.reason.encode()),
-            "remarks": sent,
+            "remarks": remark_count,
         },
     )
-    _notify_returned(session, act, row, submission_id, sent)
+    _notify_returned(session, act, row, submission_id, remark_count)
     return to_submission_view(submission, row.state)
 
 
-def _notify_returned(session: Session, act: Actor, row: WorksList, submission_id: str, sent: int) -> None:
+def _notify_returned(
+    session: Session, act: Actor, row: WorksList, submission_id: str, remark_count: int
+) -> None:
     """Email each of the member's people who can edit the list."""
     seats = [seat for seat in members.list_active_seats(session, row.member_id) if can_edit_works(seat.roles)]
     notify_people(
@@ -154,7 +156,7 @@ def _notify_returned(session: Session, act: Actor, row: WorksList, submission_id
         [*seats, *list_link_holders(session, row.campaign_id, [row.member_id])],
         template="works/returned",
         about=submission_id,
-        context={"campaign_id": row.campaign_id, "reason": row.reason, "remarks": sent},
+        context={"campaign_id": row.campaign_id, "reason": row.reason, "remarks": remark_count},
     )
 
 

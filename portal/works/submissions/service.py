@@ -179,7 +179,7 @@ def submit_list(
 def _create_submission(
     session: Session, act: Actor, row: WorksList, columns: Mapping[str, Sequence[Any]]
 ) -> Submission:
-    last = session.scalar(
+    last_number = session.scalar(
         sa.select(sa.func.max(Submission.number)).where(
             Submission.campaign_id == row.campaign_id, Submission.member_id == row.member_id
         )
@@ -189,7 +189,7 @@ def _create_submission(
         id=new_id(),
         campaign_id=row.campaign_id,
         member_id=row.member_id,
-        number=(last or 0) + 1,
+        number=(last_number or 0) + 1,
         digest=_digest_columns(columns),
         count=count,
         submitted_at=act.at,
@@ -335,30 +335,30 @@ def get_submission_page(
     numbers = session.scalars(
         query.limit(SUBMISSION_PAGE_SIZE).offset((page - 1) * SUBMISSION_PAGE_SIZE)
     ).all()
-    chosen = session.scalars(
+    page_works = session.scalars(
         sa.select(SubmittedWork).where(
             SubmittedWork.submission_id == submission_id, SubmittedWork.number.in_(numbers)
         )
     )
-    return RowsPage(order_by_numbers(numbers, chosen), page, pages, total)
+    return RowsPage(order_by_numbers(numbers, page_works), page, pages, total)
 
 
 def _select_numbers(
-    submission_id: str, words: SearchTerms, kind: str, only: Collection[int] | None, *, texts: bool = False
+    submission_id: str, terms: SearchTerms, kind: str, only: Collection[int] | None, *, texts: bool = False
 ) -> sa.Select[Any]:
-    """Select the numbers of the matching works. Join the search texts only if needed."""
+    """Select the numbers of the matching works. Join the search texts only for *terms*, or if *texts*."""
     query = sa.select(SubmittedWork.number).where(SubmittedWork.submission_id == submission_id)
     if kind:
         query = query.where(SubmittedWork.kind == kind)
     if only is not None:
         query = query.where(SubmittedWork.number.in_(only))
-    if words or texts:
+    if terms or texts:
         query = query.where(
             SubmittedText.submission_id == submission_id, SubmittedText.number == SubmittedWork.number
         )
-    if words:
-        query = query.where(db.search_condition(SubmittedText.text, words))
-    return query if texts or not words else query.where(primary_key_hint(SubmittedText))
+    if terms:
+        query = query.where(db.search_condition(SubmittedText.text, terms))
+    return query if texts or not terms else query.where(primary_key_hint(SubmittedText))
 
 
 def get_submitted_rows(

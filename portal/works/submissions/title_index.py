@@ -65,13 +65,13 @@ def _find_numbers(index: TitleIndex, prefixes: Iterable[str]) -> tuple[int, ...]
         to_little_endian(array("I", index.hashes)),
         to_little_endian(array("I", index.numbers)),
     )
-    found, position, size = set[int](), 0, len(hashes)
-    for wanted in sorted(map(crc32, map(str.encode, prefixes))):
-        position = bisect_left(hashes, wanted, position)
-        while position < size and hashes[position] == wanted:
-            found.add(numbers[position])
+    matches, position, size = set[int](), 0, len(hashes)
+    for prefix_hash in sorted(map(crc32, map(str.encode, prefixes))):
+        position = bisect_left(hashes, prefix_hash, position)
+        while position < size and hashes[position] == prefix_hash:
+            matches.add(numbers[position])
             position += 1
-    return tuple(sorted(found))
+    return tuple(sorted(matches))
 
 
 def _select_titles(submission_id: str) -> sa.Select[str, str, str]:

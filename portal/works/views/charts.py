@@ -24,7 +24,7 @@ def build_kind_year_chart(figures: WorksStatistics) -> ChartFigure:
         title,
         ngettext("%(num)s work:", "%(num)s works:", figures.total)
         + " "
-        + ", ".join(f"{label} {sum(row) + other}" for label, (row, other) in rows.items()),
+        + ", ".join(f"{label} {sum(row) + undated}" for label, (row, undated) in rows.items()),
     )
     return ChartFigure(
         "works",
@@ -38,8 +38,10 @@ def build_kind_year_chart(figures: WorksStatistics) -> ChartFigure:
             [gettext("Type"), gettext("Year"), gettext("Works")],
             [
                 (label, years, n)
-                for label, (row, other) in rows.items()
-                for years, n in zip((*map(bars.format_year_range, bins), unknown), (*row, other), strict=True)
+                for label, (row, undated) in rows.items()
+                for years, n in zip(
+                    (*map(bars.format_year_range, bins), unknown), (*row, undated), strict=True
+                )
                 if n
             ],
         ),

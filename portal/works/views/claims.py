@@ -83,18 +83,18 @@ def mark(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     arguments = {**member_scope(act, campaign_id), "keys": request.form.getlist("key")}
     if request.form.get("do") == "none":
-        number = db.run(service.answer_claims, act, **arguments, answer=NOT_OURS)
+        count = db.run(service.answer_claims, act, **arguments, answer=NOT_OURS)
         message = msg_plural(
             "%(n)s work marked as not yours.",
             "%(n)s works marked as not yours.",
-            number,
+            count,
         )
     else:
-        number = db.run(service.mark_joint, act, **arguments)
+        count = db.run(service.mark_joint, act, **arguments)
         message = msg_plural(
             "%(n)s work marked as jointly owned.",
             "%(n)s works marked as jointly owned.",
-            number,
+            count,
         )
     return flash_and_redirect(message, ".claims", campaign_id=campaign_id)
 
@@ -194,10 +194,10 @@ def settle(campaign_id: str) -> ResponseReturnValue:
         "shown": dict(_parse_keyed_values("shown")),
     }
     try:
-        number = db.run(service.settle_claims, act, campaign_id=campaign_id, **arguments)
+        count = db.run(service.settle_claims, act, campaign_id=campaign_id, **arguments)
     except (ValidationError, Conflict) as error:
         return _render_staff_claims(act, campaign_id, form, error, error.status)
-    message = msg_plural("Ownership resolved for %(n)s work.", "Ownership resolved for %(n)s works.", number)
+    message = msg_plural("Ownership resolved for %(n)s work.", "Ownership resolved for %(n)s works.", count)
     return flash_and_redirect(message, ".claims", campaign_id=campaign_id)
 
 

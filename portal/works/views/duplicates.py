@@ -112,7 +112,7 @@ def look_for_doubles(campaign_id: str) -> ResponseReturnValue:
 
 
 def compare_work_fields(one: WorkRow, other: WorkRow, tag: str) -> list[tuple[str, str, str]]:
-    """Return (label, first value, second value) for the title and each field that differs."""
+    """Return (label, first value, second value) in language *tag*, for the title and each differing field."""
     return [
         (
             COLUMN_HEADERS[WorkField(name)][tag == "ja"],

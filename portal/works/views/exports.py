@@ -38,10 +38,10 @@ def _render_formats(act: Actor, **scope: Any) -> ResponseReturnValue:
     """Render the page that lists the export formats and their purposes."""
     url_args = {"campaign_id": scope["campaign_id"]}
     if scope["submission_id"] is None:
-        endpoint, back = ".export", url_for(".show", **url_args)
+        endpoint, back_url = ".export", url_for(".show", **url_args)
     else:
         url_args = scope
-        endpoint, back = (
+        endpoint, back_url = (
             ".export_submission",
             url_for(
                 ".staff",
@@ -59,7 +59,7 @@ def _render_formats(act: Actor, **scope: Any) -> ResponseReturnValue:
             (export_format, url_for(endpoint, **url_args, kind=kind), kind)
             for kind, export_format in exports.EXPORT_FORMATS.items()
         ],
-        back=back,
+        back=back_url,
         submission=None if scope["submission_id"] is None else scope,
     )
 
@@ -115,10 +115,10 @@ def export_submission(campaign_id: str, member_id: str, submission_id: str, kind
 def _send_changes(act: Actor, campaign_id: str, **source: Any) -> ResponseReturnValue:
     scope = {"campaign_id": campaign_id, **source}
     list_changes = db.read(changes.get_list_changes, act, **scope)
-    listed = () if list_changes is None else list_changes.listed
-    if listed is not None:
+    differences = () if list_changes is None else list_changes.listed
+    if differences is not None:
         return make_download_response(
-            changes.write_changes_csv(listed, current_language()), "changes.csv", "text/csv"
+            changes.write_changes_csv(differences, current_language()), "changes.csv", "text/csv"
         )
     if request.method == "POST":
         return redirect_to_task(db.run(changes.enqueue_changes_export, act, **scope))

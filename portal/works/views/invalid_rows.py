@@ -47,8 +47,8 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
     row = db.read(service.get_invalid_row, act, **scope, number=number)
-    before = WorkForm.get_initial_data(row.target.row) if row.target else {"kind": WorkKind.other.value}
-    initial = {**before, **_to_form_data(row.cells)}
+    defaults = WorkForm.get_initial_data(row.target.row) if row.target else {"kind": WorkKind.other.value}
+    initial = {**defaults, **_to_form_data(row.cells)}
     target = row.target.number if row.target else None
     form = WorkForm(
         data={**initial, "version": db.read(service.get_works_list, act, **scope).version}
@@ -73,14 +73,14 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
 def take_out(campaign_id: str) -> ResponseReturnValue:
     """Delete one invalid row, or all of them."""
     act = current_actor()
-    number = db.run(
+    count = db.run(
         invalid_rows.delete_invalid_rows,
         act,
         **member_scope(act, campaign_id),
         number=require_form_number("number") if request.form.get("number") else None,
         shown=require_form_number("version"),
     )
-    message = msg_plural("%(n)s row removed.", "%(n)s rows removed.", number)
+    message = msg_plural("%(n)s row removed.", "%(n)s rows removed.", count)
     return redirect_to_list_with_undo(message, act, campaign_id)
 
 

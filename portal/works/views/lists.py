@@ -47,14 +47,14 @@ def show(campaign_id: str) -> ResponseReturnValue:
 def render_list_page(
     act: Actor, campaign_id: str, form: UploadForm, refused: PortalError | None = None, status: int = 200
 ) -> ResponseReturnValue:
-    """Render the member's own list with the upload form and any error from the last upload."""
+    """Render the member's own list with the upload form and the last upload's error, *refused*."""
     scope = member_scope(act, campaign_id)
     remarks = db.read(service.list_own_remarks, act, **scope)
-    table, at_rows = (
+    table, row_remarks = (
         get_table_listing(filters.REMARKED_WORKS_TABLE if remarks else filters.WORKS_TABLE),
         _remarks_by_row(remarks),
     )
-    only = sorted(at_rows) if table.wanted.get_filter("remarks") else None
+    only = sorted(row_remarks) if table.wanted.get_filter("remarks") else None
     rows_page = db.read(
         service.get_draft_page, act, **scope, **filters.works_query_args(table.wanted), only=only
     )
@@ -67,7 +67,7 @@ def render_list_page(
         table=table.with_page(TablePage(rows_page.rows, rows_page.page, rows_page.pages, rows_page.found)),
         claims=db.read(service.list_own_claims, act, **scope),
         remarks=remarks,
-        at_rows=at_rows,
+        at_rows=row_remarks,
         chart=charts.build_kind_year_chart(db.read(stats.draft_works_stats, act, **scope)),
         form=form,
         refused=refused,
@@ -91,9 +91,9 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
     submissions = db.fetch(service.get_latest_submissions, campaign_id)
     lists = [
         filters.MemberListRow(
-            key, member.names, member.reading, member.category, member.kind, submissions.get(key)
+            member_id, member.names, member.reading, member.category, member.kind, submissions.get(member_id)
         )
-        for key, member in views.items()
+        for member_id, member in views.items()
     ]
     table = get_table_listing(filters.MEMBER_LISTS_TABLE)
     table_page = filters.paginate_member_lists(table.wanted, lists, current_language())
@@ -166,7 +166,10 @@ def save_work_form(
     number: int | None = None,
     mends: int | None = None,
 ) -> tuple[tuple[FieldError, ...], int]:
-    """Save the work form. Return any errors and the HTTP status; the form keeps the user's input."""
+    """Save the work form. Return any errors and the HTTP status; the form keeps the user's input.
+
+    *here* is the result of `member_scope`. *number* and *mends* are as for `service.save_row`.
+    """
     try:
         db.run(
             service.save_row,

@@ -68,8 +68,8 @@ def _render_results(
     if check and request.args.get("format") == "csv":
         return make_download_response(_write_csv(results, names), "published-list-results.csv", "text/csv")
     table = replace(get_table_listing(_TABLE), endpoint="works.published_list")
-    shown = [result for result in results if table.wanted.get_filter("result") in {"", result.outcome.name}]
-    page = paginate_rows(_TABLE, table.wanted, shown)
+    rows = [result for result in results if table.wanted.get_filter("result") in {"", result.outcome.name}]
+    page = paginate_rows(_TABLE, table.wanted, rows)
     return render_page(
         "published_list",
         act,

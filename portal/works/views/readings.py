@@ -40,8 +40,8 @@ def _build_form(page: missing_readings.MissingReadingsPage, version: int) -> For
 def readings(campaign_id: str) -> ResponseReturnValue:
     """Show works without a reading, 50 at a time, each with a suggestion to accept or correct."""
     act = current_actor()
-    scope, first = member_scope(act, campaign_id), get_int_parameter("after", 0)
-    missing = db.read(missing_readings.list_missing_readings, act, **scope, after=first)
+    scope, after = member_scope(act, campaign_id), get_int_parameter("after", 0)
+    missing = db.read(missing_readings.list_missing_readings, act, **scope, after=after)
     version = db.read(service.get_works_list, act, **scope).version
     form = _build_form(missing, version)
     problems: tuple[FieldError, ...] = ()
@@ -63,7 +63,7 @@ def readings(campaign_id: str) -> ResponseReturnValue:
             problems = (FieldError("", error.sentence),)
             form["version"].raw_data, form["version"].data = None, version
         else:
-            return _redirect_after_save(count, act, campaign_id, first)
+            return _redirect_after_save(count, act, campaign_id, after)
     next_url = missing.following and url_for(".readings", campaign_id=campaign_id, after=missing.following)
     hint = None if READINGS.is_installed() else READINGS.install_hint
     page = render_page(
@@ -79,10 +79,10 @@ def readings(campaign_id: str) -> ResponseReturnValue:
     return page, 422 if form.errors or problems else 200
 
 
-def _redirect_after_save(count: int, act: Actor, campaign_id: str, first: int) -> ResponseReturnValue:
+def _redirect_after_save(count: int, act: Actor, campaign_id: str, after: int) -> ResponseReturnValue:
     """Redirect to the remaining works, with an undo button."""
     message = msg_plural("%(n)s phonetic title saved.", "%(n)s phonetic titles saved.", count)
     view = db.read(service.get_works_list, act, **member_scope(act, campaign_id))
-    undo = url_for(".undo", campaign_id=campaign_id)
-    url_args = {"campaign_id": campaign_id, "after": first or None}
-    return flash_undo_and_redirect(message, undo, {"version": str(view.version)}, ".readings", **url_args)
+    undo_url = url_for(".undo", campaign_id=campaign_id)
+    url_args = {"campaign_id": campaign_id, "after": after or None}
+    return flash_undo_and_redirect(message, undo_url, {"version": str(view.version)}, ".readings", **url_args)

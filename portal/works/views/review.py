@@ -39,12 +39,12 @@ def _render_review(campaign_id: str, member_id: str, form: ReturnListForm) -> Re
     view = db.read(service.get_works_list, act, **scope)
     history = db.read(service.list_submission_history, act, **scope)
     requested_id = request.args.get("submission") or (history[0].id if history else "")
-    chosen = next((submission for submission in history if submission.id == requested_id), None)
-    if requested_id and chosen is None:
+    selected = next((submission for submission in history if submission.id == requested_id), None)
+    if requested_id and selected is None:
         raise NotFound
     context = (
-        _submission_context(act, scope, chosen)
-        if chosen is not None
+        _submission_context(act, scope, selected)
+        if selected is not None
         else {"table": get_table_listing(filters.WORKS_TABLE)}
     )
     names = db.fetch(members.member_names, [member_id]).get(member_id)
@@ -54,7 +54,7 @@ def _render_review(campaign_id: str, member_id: str, form: ReturnListForm) -> Re
         campaign_id,
         list=view,
         history=history,
-        chosen=chosen,
+        chosen=selected,
         names=names,
         form=form,
         problems=form.problems,
@@ -64,11 +64,13 @@ def _render_review(campaign_id: str, member_id: str, form: ReturnListForm) -> Re
     return page, form.status_code
 
 
-def _submission_context(act: Actor, scope: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
+def _submission_context(
+    act: Actor, scope: dict[str, Any], submission: service.SubmissionView
+) -> dict[str, Any]:
     """Return the template context for one submission: its works, remarks and changes."""
-    scope = {**scope, "submission_id": chosen.id}
-    remarks, earlier = db.read(service.get_submission_remarks, act, **scope)
-    answers = {previous.place: previous for previous in earlier if previous.place is not None}
+    scope = {**scope, "submission_id": submission.id}
+    remarks, old_remarks = db.read(service.get_submission_remarks, act, **scope)
+    answers = {previous.place: previous for previous in old_remarks if previous.place is not None}
     table = get_table_listing(filters.REMARKED_WORKS_TABLE if remarks or answers else filters.WORKS_TABLE)
     only = sorted(remarks.keys() | answers.keys()) if table.wanted.get_filter("remarks") else None
     rows = db.read(
@@ -79,7 +81,7 @@ def _submission_context(act: Actor, scope: dict[str, Any], chosen: service.Submi
         "rows": rows,
         "remarks": remarks,
         "answers": answers,
-        "earlier": earlier,
+        "earlier": old_remarks,
         "changes": db.read(service.get_list_changes, act, **scope),
     }
 
@@ -109,7 +111,7 @@ def _render_submitted_work(
 ) -> ResponseReturnValue:
     act, submission_scope = current_actor(), {**scope, "submission_id": submission_id}
     work = db.read(service.get_submitted_work, act, **submission_scope, number=number)
-    remarks, earlier = db.read(service.get_submission_remarks, act, **submission_scope)
+    remarks, old_remarks = db.read(service.get_submission_remarks, act, **submission_scope)
     history = db.read(service.list_submission_history, act, **scope)
     remark = remarks.get(number)
     page = render_page(
@@ -121,7 +123,7 @@ def _render_submitted_work(
         remark=remark,
         problems=problems,
         chosen=next(view for view in history if view.id == submission_id),
-        answer=next((previous for previous in earlier if previous.place == number), None),
+        answer=next((previous for previous in old_remarks if previous.place == number), None),
         form=RemarkForm(data={"text": remark.text if remark else ""}),
         reviewed=history[0].id == submission_id and history[0].state in UNDER_REVIEW,
     )
@@ -169,13 +171,13 @@ def accept(campaign_id: str, member_id: str) -> ResponseReturnValue:
 def accept_several(campaign_id: str) -> ResponseReturnValue:
     """Accept the selected submissions, in the versions that the reviewer saw."""
     db.read(campaigns.get_campaign, current_actor(), campaign_id)
-    chosen = request.form.getlist("submission")
-    number = db.run(
-        service.accept_submissions, current_actor(), campaign_id=campaign_id, submission_ids=chosen
+    selected_ids = request.form.getlist("submission")
+    count = db.run(
+        service.accept_submissions, current_actor(), campaign_id=campaign_id, submission_ids=selected_ids
     )
-    message = msg_plural("%(n)s works list accepted.", "%(n)s works lists accepted.", number)
+    message = msg_plural("%(n)s works list accepted.", "%(n)s works lists accepted.", count)
     return flash_and_redirect(
-        message if number else msg("Select at least one list."), ".show", campaign_id=campaign_id
+        message if count else msg("Select at least one list."), ".show", campaign_id=campaign_id
     )
 
 

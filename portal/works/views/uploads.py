@@ -192,9 +192,9 @@ def _reread_upload(
     scope = member_scope(act, campaign_id)
     upload, data = db.read(service.get_upload_file, act, **scope)
 
-    def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **more: Any) -> Any:
+    def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **kwargs: Any) -> Any:
         service.save_column_choices(session, act, member_id=scope["member_id"], said=column_choices)
-        return use_case(session, act, **scope, file_name=upload.file_name, allow_submitted=True, **more)
+        return use_case(session, act, **scope, file_name=upload.file_name, allow_submitted=True, **kwargs)
 
     if data is None:
         return redirect_to_task(
@@ -258,5 +258,5 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
     upload_id, add = form.shown.data, action == "add"
     if (task_id := db.run(tasks.enqueue_confirm_upload, act, **scope, shown=upload_id, add=add)) is not None:
         return redirect_to_task(task_id)
-    number = db.run(service.confirm_upload, act, **scope, shown=upload_id, add=add)
-    return redirect_to_list_with_undo(tasks.import_message(number, add=add), act, campaign_id)
+    count = db.run(service.confirm_upload, act, **scope, shown=upload_id, add=add)
+    return redirect_to_list_with_undo(tasks.import_message(count, add=add), act, campaign_id)
