@@ -62,8 +62,11 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
     (r"association/receipts/supporter-.*", msg("Supporter’s receipt")),
     (r"association/receipts/.*", msg("Member’s approval receipt")),
     (r"(association/)?exhibits/.*", msg("Original exhibit file")),
-    (r"own/receipt\.pdf", msg("Printable receipt with an embedded machine-readable copy")),
-    (r"own/receipt(\.proof)?\.json", msg("Machine-readable receipt, for use with rensho verify-receipt")),
+    (r"own/receipt(-\d+)?\.pdf", msg("Printable receipt with an embedded machine-readable copy")),
+    (
+        r"own/receipt(-\d+)?(\.proof)?\.json",
+        msg("Machine-readable receipt, for use with rensho verify-receipt"),
+    ),
 )  # fmt: skip
 
 

@@ -246,3 +246,10 @@ def test_shared_addressee_edition_is_available_only_to_signers(reserved, install
     with pytest.raises(NotFound):
         db.read(letters.get_edition, non_signer, issue_id=issue.id, name="addressee")
     assert b"letter.addressee.pdf" not in build_bundle(non_signer, issue, worker, installation)
+
+
+@pytest.mark.parametrize("extension", ["pdf", "json", "proof.json"])
+def test_readme_describes_the_second_receipt_of_a_merged_member(extension):
+    path = f"own/receipt-2.{extension}"
+    readme = bundle_archive.build_readme("FCA-2026-0001", {path: digest_bytes(b"")}, rehearsal=False).decode()
+    assert "receipt" in readme.split(f"{path}\n")[1].splitlines()[0]
