@@ -59,8 +59,8 @@ BLOCKING_CATEGORIES: Final = frozenset(
 class FlaggedChange:
     """A change that may affect meaning, located as in `portal.drafting.text.document`.
 
-    ``refused``: it cannot be accepted as an editorial correction. ``alone``: the passage changed in no other
-    language.
+    ``carries``: its category. ``refused``: it cannot be accepted as an editorial correction. ``alone``: the
+    passage changed in no other language.
     """
 
     language: str
@@ -84,7 +84,7 @@ class FlaggedChange:
 
 @dataclass(frozen=True)
 class _Word:
-    """A word's comparison key, original text and category, and whether the dictionary knows it."""
+    """A word's comparison key, text and category (``carries``), and whether the dictionary has it."""
 
     key: str
     text: str
@@ -145,9 +145,9 @@ def _iter_changed_passages(old: Document, new: Document) -> Iterator[_Passage]:
     """Yield the passages that exist in both documents and whose text differs."""
     for language in old.languages:
         before, after = _index_passages(old, language), _index_passages(new, language)
-        for place, (kind, text) in before.items():
-            if place in after and after[place][1] != text:
-                yield _Passage(language, *place, kind, text, after[place][1])
+        for location, (kind, text) in before.items():
+            if location in after and after[location][1] != text:
+                yield _Passage(language, *location, kind, text, after[location][1])
 
 
 def _index_passages(document: Document, language: str) -> dict[tuple[str, str], tuple[str, str]]:
@@ -163,11 +163,11 @@ def _compare_language(
     old: Document, new: Document, language: str, names: Collection[str]
 ) -> Iterator[FlaggedChange]:
     before, after = _build_outline(old, language), _build_outline(new, language)
-    for place in dict.fromkeys([*before, *after]):
-        if before.get(place) != after.get(place):
-            texts = before.get(place, ""), after.get(place, "")
+    for location in dict.fromkeys([*before, *after]):
+        if before.get(location) != after.get(location):
+            texts = before.get(location, ""), after.get(location, "")
             yield FlaggedChange(
-                language, *place, ChangeCategory.structure, refused=True, before=texts[0], after=texts[1]
+                language, *location, ChangeCategory.structure, refused=True, before=texts[0], after=texts[1]
             )
     if list(before) != list(after) and before.keys() == after.keys():
         order = [" · ".join(block or section for section, block in outline) for outline in (before, after)]
@@ -204,7 +204,7 @@ def _format_block_marker(block: Block) -> str:
 
 def _compare_passage(passage: _Passage, names: Collection[str]) -> Iterator[FlaggedChange]:
     """Yield a `FlaggedChange` for each changed run of words. Any change to a demand is flagged."""
-    place = (passage.language, passage.section_id, passage.block_id)
+    where = (passage.language, passage.section_id, passage.block_id)
     renamed = _count_names(passage.before, names) != _count_names(passage.after, names)
     reported: set[ChangeCategory] = set()
     for before, after in _diff_words(
@@ -215,15 +215,15 @@ def _compare_passage(passage: _Passage, names: Collection[str]) -> Iterator[Flag
         if category is ChangeCategory.wording:
             category = ChangeCategory.name if renamed else _CATEGORY_BY_KIND.get(passage.kind, category)
         reported.add(category)
-        yield FlaggedChange(*place, category, refused, _join_words(before), _join_words(after))
-    whole = passage.before, passage.after
+        yield FlaggedChange(*where, category, refused, _join_words(before), _join_words(after))
+    texts = passage.before, passage.after
     # Catch changes that a word comparison misses, such as 1.5 to 15 or a name split in two.
     if ChangeCategory.figure not in reported and _extract_figures(passage) != _extract_figures(
         passage, after=True
     ):
-        yield FlaggedChange(*place, ChangeCategory.figure, True, *whole)
+        yield FlaggedChange(*where, ChangeCategory.figure, True, *texts)
     elif not reported and (renamed or passage.kind == "demand"):
-        yield FlaggedChange(*place, ChangeCategory.name if renamed else ChangeCategory.demand, False, *whole)
+        yield FlaggedChange(*where, ChangeCategory.name if renamed else ChangeCategory.demand, False, *texts)
     elif passage.kind != "demand":
         yield from _compare_punctuation(passage)
 
@@ -234,8 +234,8 @@ def _compare_punctuation(passage: _Passage) -> Iterator[FlaggedChange]:
         if not change.is_minor or any(
             _is_comma_sensitive(sentence, passage.language) for sentence in change.sentences
         ):
-            place = (passage.language, passage.section_id, passage.block_id)
-            yield FlaggedChange(*place, ChangeCategory.marks, False, change.before, change.after)
+            location = (passage.language, passage.section_id, passage.block_id)
+            yield FlaggedChange(*location, ChangeCategory.marks, False, change.before, change.after)
 
 
 def _is_comma_sensitive(sentence: str, language: str) -> bool:
@@ -261,15 +261,16 @@ def _diff_words(
 ) -> Iterator[tuple[Sequence[_Word], Sequence[_Word]]]:
     """Yield (removed, inserted) runs of words. Runs of equal length are paired word by word."""
     matcher = SequenceMatcher(None, [word.key for word in old], [word.key for word in new], autojunk=False)
-    for tag, start, end, first, last in matcher.get_opcodes():
+    for tag, old_start, old_end, new_start, new_end in matcher.get_opcodes():
         if tag == "equal":
             continue
-        if end - start == last - first:
+        if old_end - old_start == new_end - new_start:
             yield from (
-                (old[start + n : start + n + 1], new[first + n : first + n + 1]) for n in range(end - start)
+                (old[old_start + n : old_start + n + 1], new[new_start + n : new_start + n + 1])
+                for n in range(old_end - old_start)
             )
         else:
-            yield old[start:end], new[first:last]
+            yield old[old_start:old_end], new[new_start:new_end]
 
 
 def _classify_run(before: Sequence[_Word], after: Sequence[_Word], language: str) -> ChangeCategory:
@@ -307,31 +308,31 @@ _ASCII_PUNCTUATION: Final = str.maketrans({"’": "'", "‘": "'", "“": '"', "
 @lru_cache(maxsize=512)
 def _tokenize(text: str, language: str) -> tuple[_Word, ...]:
     """Split a text into normalized words, dropping spaces and punctuation."""
-    plain = unicodedata.normalize("NFKC", text).translate(_ASCII_PUNCTUATION)
+    normalized = unicodedata.normalize("NFKC", text).translate(_ASCII_PUNCTUATION)
     if language.partition("-")[0] == "ja":
-        return tuple(_tokenize_japanese(plain))
+        return tuple(_tokenize_japanese(normalized))
     lists = _load_word_lists("en") if language.partition("-")[0] == "en" else {}
-    return tuple(_tokenize_latin(plain.replace("can not", "cannot"), lists))
+    return tuple(_tokenize_latin(normalized.replace("can not", "cannot"), lists))
 
 
 def _tokenize_latin(text: str, lists: Mapping[str, Collection[str]]) -> Iterator[_Word]:
-    last = ""
+    previous_key = ""
     for match in _LATIN.finditer(text):
-        written = match[0]
-        begins = _SENTENCE_ENDS.search(text, 0, match.start()) is not None
-        key = written.lower() if begins or written.lower() == "it's" else written
+        word = match[0]
+        is_first = _SENTENCE_ENDS.search(text, 0, match.start()) is not None
+        key = word.lower() if is_first or word.lower() == "it's" else word
         key = _load_misspellings().get(key, key) if lists else key
-        category = _classify_word(key if key.islower() else written, lists, begins=begins)
-        if key == last and key.isalpha() and category in {None, ChangeCategory.force}:
+        category = _classify_word(key if key.islower() else word, lists, is_first=is_first)
+        if key == previous_key and key.isalpha() and category in {None, ChangeCategory.force}:
             continue  # Ignore an accidentally repeated word.
-        last = key
-        yield _Word(key, written, category)
+        previous_key = key
+        yield _Word(key, word, category)
 
 
 def _classify_word(
-    written: str, lists: Mapping[str, Collection[str]], *, begins: bool
+    word: str, lists: Mapping[str, Collection[str]], *, is_first: bool
 ) -> ChangeCategory | None:
-    lowered = written.lower()
+    lowered = word.lower()
     if (
         any(char.isdigit() for char in lowered)
         or _DIGITS.search(lowered)
@@ -342,12 +343,12 @@ def _classify_word(
         return ChangeCategory.negation
     if lowered in lists.get("force", ()) or lowered in {"/", "&", "?", "^["}:
         return ChangeCategory.force
-    return ChangeCategory.name if not begins and written[:1].isupper() else None
+    return ChangeCategory.name if not is_first and word[:1].isupper() else None
 
 
 _DOUBLED_PARTICLE: Final = re.compile(r"([をがにの])\1")
 """Matches accidentally doubled particles. はは and もも are excluded because they are words."""
-_LAW: Final = re.compile(r"(?:法|条約|規則|指令|協定|会社|協会)$")
+_NAME_SUFFIX: Final = re.compile(r"(?:法|条約|規則|指令|協定|会社|協会)$")
 
 
 def _tokenize_japanese(text: str) -> Iterator[_Word]:
@@ -361,7 +362,7 @@ def _tokenize_japanese(text: str) -> Iterator[_Word]:
             category = ChangeCategory.negation
         elif root in lists["force"]:
             category = ChangeCategory.force
-        elif token.kind == "固有名詞" or not token.known or _LAW.search(root) or root.isascii():
+        elif token.kind == "固有名詞" or not token.known or _NAME_SUFFIX.search(root) or root.isascii():
             category = ChangeCategory.name
         yield _Word("/".join(token.means), token.text, category, token.known)
 
@@ -381,12 +382,12 @@ def _extract_figures(passage: _Passage, *, after: bool = False) -> tuple[Any, ..
 
 def _count_names(text: str, names: Iterable[str]) -> Counter[str]:
     """Count the exact occurrences of each name in the text, after NFKC normalization."""
-    plain = unicodedata.normalize("NFKC", text)
+    normalized = unicodedata.normalize("NFKC", text)
     return Counter(
         {
             name: count
             for name in names
-            if name and (count := plain.count(unicodedata.normalize("NFKC", name)))
+            if name and (count := normalized.count(unicodedata.normalize("NFKC", name)))
         }
     )
 
@@ -398,8 +399,8 @@ def _join_words(words: Iterable[_Word]) -> str:
 
 @lru_cache(maxsize=4)
 def _load_word_lists(language: str) -> Mapping[str, frozenset[str]]:
-    value = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
-    return {name: frozenset(words.split()) for name, words in value[language].items()}
+    lists = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
+    return {name: frozenset(words.split()) for name, words in lists[language].items()}
 
 
 @lru_cache(maxsize=1)

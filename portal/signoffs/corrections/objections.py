@@ -39,6 +39,7 @@ class AmendedAnswerStatus:
 
     ``since`` holds the later amendments, oldest first. ``until`` is the deadline for objecting, or None if it
     has passed or the answer is not waiting for it. ``signed_id`` is the revision that the member answered.
+    ``bearing`` is the answer's validity for the corrected text.
     """
 
     answer: SignoffView
@@ -63,13 +64,13 @@ def get_amended_answer_status(
     later = list_amendments_since(answer.text, list_amendments(session, round_id))
     if not later:
         return None
-    bearing = tally.get_answer_validities(session, round_id, {member_id: answer}, act.at)[member_id]
-    waits = bearing is AnswerValidity.waits and (row.state is RoundState.open or answer.is_supporter)
+    validity = tally.get_answer_validities(session, round_id, {member_id: answer}, act.at)[member_id]
+    is_waiting = validity is AnswerValidity.waits and (row.state is RoundState.open or answer.is_supporter)
     return AmendedAnswerStatus(
         answer,
-        bearing,
+        validity,
         later,
-        max(amendment.object_until for amendment in later) if waits else None,
+        max(amendment.object_until for amendment in later) if is_waiting else None,
         get_revision_by_digest(session, row.letter_id, answer.text).id,
     )
 
@@ -96,8 +97,8 @@ def object_to_amendments(
     text was corrected again, and `Conflict` if the round or objection period has ended or the member has no
     approval that would carry over.
     """
-    about = step_up_binding(round_id, shown)
-    require_permission(act, Permission.amendment_object, member_id=act.member_id, about=about)
+    binding = step_up_binding(round_id, shown)
+    require_permission(act, Permission.amendment_object, member_id=act.member_id, about=binding)
     row = db.lock_row(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
     authority = require_live_seat(session, act, Permission.amendment_object)
@@ -137,15 +138,15 @@ def object_to_amendments(
         about=f"{line.member_id}:{view.revision_id}",
         context={"company": dict(line.names), "reason": reason},
     )
-    after = get_amended_answer_status(session, act, round_id=round_id, member_id=line.member_id)
-    assert after is not None
-    return after
+    new_status = get_amended_answer_status(session, act, round_id=round_id, member_id=line.member_id)
+    assert new_status is not None
+    return new_status
 
 
-def _has_objected(session: Session, now: AmendedAnswerStatus, member_id: str) -> bool:
+def _has_objected(session: Session, status: AmendedAnswerStatus, member_id: str) -> bool:
     query = sa.select(Objection.id).where(
         Objection.member_id == member_id,
-        Objection.amendment_id.in_([amendment.id for amendment in now.since]),
+        Objection.amendment_id.in_([amendment.id for amendment in status.since]),
     )
     return session.scalar(query.limit(1)) is not None
 
@@ -170,7 +171,7 @@ def _insert_objection(
         "reason": reason,
         "evidence": receipt_document.build_actor_evidence(act, authority),
     }
-    new = Objection(
+    row = Objection(
         id=objection_id,
         amendment_id=amendment.id,
         round_id=line.round_id,
@@ -181,8 +182,8 @@ def _insert_objection(
         person_id=act.person_id,
         at=act.at,
     )
-    session.add(new)
+    session.add(row)
     session.flush()
     log.append(
-        session, act, "signoffs:amendment:objected", new.id, {"round": line.round_id, "act": new.digest}
+        session, act, "signoffs:amendment:objected", row.id, {"round": line.round_id, "act": row.digest}
     )

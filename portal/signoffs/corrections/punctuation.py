@@ -17,7 +17,7 @@ from typing import Final
 _WORD: Final = re.compile(r"[^\W_]+(?:['’][^\W_]+)*")
 _JAPANESE_TOKEN: Final = re.compile(r"[A-Za-z0-9Ａ-Ｚａ-ｚ０-９]+|[^\W_]")
 """Matches a token of Japanese text, which has no spaces: a Latin word or a single character."""
-_PLAIN: Final = str.maketrans(
+_TO_ASCII: Final = str.maketrans(
     {"“": '"', "”": '"', "„": '"', "、": ",", "。": ".", **dict.fromkeys("‐‑‒–—―−", "-")}
 )
 _IGNORED_MARKS: Final = re.compile(r"[\s'‘’*_\\]+")
@@ -72,11 +72,13 @@ class _TokenizedText:
 def find_punctuation_changes(before: str, after: str, language: str) -> Iterator[PunctuationChange]:
     """Yield the punctuation changes in order, at most one per sentence."""
     old, new = _tokenize(before, language), _tokenize(after, language)
-    few = _CONTEXT_BY_LANGUAGE.get(language.partition("-")[0], _DEFAULT_CONTEXT)
+    context = _CONTEXT_BY_LANGUAGE.get(language.partition("-")[0], _DEFAULT_CONTEXT)
     for (first, last), (start, end) in _group_by_sentence(old, new):
-        whole = old.part(*old.sentence(first, last)), new.part(*new.sentence(start, end))
+        sentences = old.part(*old.sentence(first, last)), new.part(*new.sentence(start, end))
         is_minor = _is_minor_change(_list_marks(old, first, last), _list_marks(new, start, end))
-        yield PunctuationChange(old.around(first, last, few), new.around(start, end, few), whole, is_minor)
+        yield PunctuationChange(
+            old.around(first, last, context), new.around(start, end, context), sentences, is_minor
+        )
 
 
 def _list_marks(text: _TokenizedText, first: int, last: int) -> list[str]:
@@ -99,18 +101,18 @@ GapRange = tuple[int, int]
 
 def _group_by_sentence(old: _TokenizedText, new: _TokenizedText) -> Iterator[tuple[GapRange, GapRange]]:
     """Yield the differing gap ranges, merged by sentence so that a moved comma is one change."""
-    last: tuple[GapRange, GapRange] | None = None
+    group: tuple[GapRange, GapRange] | None = None
     for old_range, new_range in _diff_gaps(old, new):
-        if last is not None and (
-            old_range[0] <= old.sentence(*last[0])[1] or new_range[0] <= new.sentence(*last[1])[1]
+        if group is not None and (
+            old_range[0] <= old.sentence(*group[0])[1] or new_range[0] <= new.sentence(*group[1])[1]
         ):
-            last = (last[0][0], old_range[1]), (last[1][0], new_range[1])
+            group = (group[0][0], old_range[1]), (group[1][0], new_range[1])
             continue
-        if last is not None:
-            yield last
-        last = old_range, new_range
-    if last is not None:
-        yield last
+        if group is not None:
+            yield group
+        group = old_range, new_range
+    if group is not None:
+        yield group
 
 
 def _diff_gaps(old: _TokenizedText, new: _TokenizedText) -> Iterator[tuple[GapRange, GapRange]]:
@@ -118,16 +120,16 @@ def _diff_gaps(old: _TokenizedText, new: _TokenizedText) -> Iterator[tuple[GapRa
     if old.gaps == new.gaps and len(old.words) == len(new.words):
         return
     old_keys, new_keys = _normalize_words(old), _normalize_words(new)
-    first = start = 0
+    old_start = new_start = 0
     for old_index, new_index, size in SequenceMatcher(
         None, old_keys, new_keys, autojunk=False
     ).get_matching_blocks():
-        if not _have_same_marks(old.gaps[first : old_index + 1], new.gaps[start : new_index + 1]):
-            yield (first, old_index), (start, new_index)
+        if not _have_same_marks(old.gaps[old_start : old_index + 1], new.gaps[new_start : new_index + 1]):
+            yield (old_start, old_index), (new_start, new_index)
         for n in range(1, size):
             if old.gaps[old_index + n] != new.gaps[new_index + n]:
                 yield (old_index + n, old_index + n), (new_index + n, new_index + n)
-        first, start = old_index + size, new_index + size
+        old_start, new_start = old_index + size, new_index + size
 
 
 def _normalize_words(text: _TokenizedText) -> list[str]:
@@ -148,13 +150,13 @@ def _tokenize(text: str, language: str) -> _TokenizedText:
     words = tuple((_JAPANESE_TOKEN if japanese else _WORD).finditer(text))
     edges = [0, *(edge for word in words for edge in word.span()), len(text)]
     gaps = [text[edges[n] : edges[n + 1]] for n in range(0, len(edges), 2)]
-    plain = [_IGNORED_MARKS.sub("", unicodedata.normalize("NFKC", gap).translate(_PLAIN)) for gap in gaps]
+    marks = [_IGNORED_MARKS.sub("", unicodedata.normalize("NFKC", gap).translate(_TO_ASCII)) for gap in gaps]
     ends = [
         n
-        for n, gap in enumerate(plain[1:-1], 1)
+        for n, gap in enumerate(marks[1:-1], 1)
         if any(mark in gap for mark in ".!?") and _can_start_sentence(words[n][0], japanese=japanese)
     ]
-    return _TokenizedText(text, words, tuple(plain), (0, *ends, len(words)))
+    return _TokenizedText(text, words, tuple(marks), (0, *ends, len(words)))
 
 
 def _can_start_sentence(word: str, *, japanese: bool) -> bool:

@@ -158,20 +158,20 @@ def _store_proposal(
     old = drafting.load_revision(session, view.revision_id)
     if document.digest == old.digest:
         raise Conflict(msg("You have not changed the text."))
-    refused = {
+    blocking = {
         (change.language, change.carries, change.before, change.after): change
         for change in find_flagged_changes(old.document, document, _collect_protected_names(session, view))
         if change.refused
     }
-    if refused:
+    if blocking:
         raise ValidationError(
             [
                 FieldError(f"text_{change.language}", describe_flagged_change(change))
-                for change in refused.values()
+                for change in blocking.values()
             ],
             msg("Only spelling, punctuation and layout can be corrected."),
         )
-    new = Correction(
+    correction = Correction(
         id=new_id(),
         round_id=view.id,
         base_id=view.revision_id,
@@ -181,9 +181,9 @@ def _store_proposal(
         proposed_at=act.at,
         proposed_by=_require_person_id(act),
     )
-    session.add(new)
+    session.add(correction)
     session.flush()
-    log.append(session, act, "signoffs:correction:proposed", new.id, {"round": view.id})
+    log.append(session, act, "signoffs:correction:proposed", correction.id, {"round": view.id})
     if _needs_colleague(session, act, view):
         emails.notify_staff(
             session,
@@ -191,11 +191,11 @@ def _store_proposal(
             template="signoffs/correction",
             round_=view,
             roles=tuple(POLICY[Permission.correction_confirm].roles),
-            about=new.id,
-            context={"person": act.person_name, "reason": new.reason},
+            about=correction.id,
+            context={"person": act.person_name, "reason": correction.reason},
             with_actor=False,
         )
-    return new
+    return correction
 
 
 def get_pending_correction(session: Session, act: Actor, *, round_id: str) -> CorrectionView | None:
@@ -247,9 +247,9 @@ def confirm_correction(
     *extend*, a deadline within that period is moved to its end. Idempotent.
 
     Raises `Forbidden` for the proposer, including another account with the same name (see
-    `needs_second_person`); `ValidationError` if a
-    flagged change is not accepted; `StaleDataError` if the correction or text has changed; and `Conflict` if
-    the round has ended or would end before the objection period does.
+    `needs_second_person`); `ValidationError` if a flagged change is not accepted; `StaleDataError` if the
+    correction or text has changed; and `Conflict` if the round has ended or would end before the objection
+    period does.
     """
     require_permission(act, Permission.correction_confirm, about=step_up_binding(correction_id, shown))
     row = db.lock_row(session, Round, round_id)
@@ -280,14 +280,14 @@ def _confirm(
     session: Session, act: Actor, view: RoundView, correction: CorrectionView, confirmation: Confirmation
 ) -> None:
     authority = require_live_seat(session, act, Permission.correction_confirm)
-    missing = [
+    unaccepted = [
         finding
         for finding in correction.findings
         if finding.key not in confirmation.accepted or finding.refused
     ]
-    if missing:
+    if unaccepted:
         raise ValidationError(
-            [FieldError("accepted", describe_flagged_change(finding)) for finding in missing],
+            [FieldError("accepted", describe_flagged_change(finding)) for finding in unaccepted],
             msg("Confirm that each of these changes fixes a typo and nothing more."),
         )
     until = act.at + confirmation.window
@@ -332,7 +332,7 @@ def _apply_correction(
         },
         "evidence": receipt_document.build_actor_evidence(act, authority),
     }
-    new = Amendment(
+    row = Amendment(
         id=amendment_id,
         round_id=view.id,
         number=number,
@@ -349,10 +349,10 @@ def _apply_correction(
         confirmed_by=_require_person_id(act),
         sole_staff=not _needs_colleague(session, act, view),
     )
-    session.add(new)
+    session.add(row)
     session.flush()
-    log.append(session, act, "signoffs:amendment:joined", new.id, {"round": view.id, "act": new.digest})
-    _notify_of_amendment(session, act, new, correction)
+    log.append(session, act, "signoffs:amendment:joined", row.id, {"round": view.id, "act": row.digest})
+    _notify_of_amendment(session, act, row, correction)
 
 
 def _notify_of_amendment(
@@ -360,15 +360,15 @@ def _notify_of_amendment(
 ) -> None:
     """Email each member and supporter what changed, and what that means for its answer."""
     view = build_round_view(session, session.get_one(Round, amendment.round_id))
-    supporting = tally.get_latest_answers(session, view.id, supporters=True)
-    answers = {**tally.get_latest_answers(session, view.id), **supporting}
+    supporter_answers = tally.get_latest_answers(session, view.id, supporters=True)
+    answers = {**tally.get_latest_answers(session, view.id), **supporter_answers}
     validities = tally.get_answer_validities(session, view.id, answers, act.at)
     changes = _quote_changes(correction)
-    for member_id in (*(line.member_id for line in get_roll(session, view.id)), *supporting):
+    for member_id in (*(line.member_id for line in get_roll(session, view.id)), *supporter_answers):
         validity = validities.get(member_id)
         approves = member_id in answers and answers[member_id].approves
         context = {
-            "reason": "" if member_id in supporting else correction.reason,
+            "reason": "" if member_id in supporter_answers else correction.reason,
             "changes": changes,
             "until": format_evidence_time(amendment.object_until),
             "approves": approves,
@@ -435,19 +435,19 @@ def _require_person_id(act: Actor) -> str:
 
 
 def _to_correction_view(session: Session, row: Correction) -> CorrectionView:
-    new = document_from_json(row.document)
+    document = document_from_json(row.document)
     view = build_round_view(session, session.get_one(Round, row.round_id))
     return CorrectionView(
         row.id,
         row.round_id,
         row.base_id,
-        new,
+        document,
         row.digest,
         row.reason,
         row.proposed_at,
         row.proposed_by,
         identity.get_people(session, [row.proposed_by])[row.proposed_by].name,
-        *compare_texts(session, view, row.base_id, new),
+        *compare_texts(session, view, row.base_id, document),
     )
 
 

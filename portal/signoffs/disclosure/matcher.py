@@ -187,9 +187,9 @@ class Matcher:
         return list(dict.fromkeys(mentions))
 
     def _search(self, text: str, italics: Sequence[tuple[int, int]], is_title: bool) -> Iterator[Mention]:
-        covered = -1  # The last token of the latest term, inside which nothing else counts.
+        covered_to = -1  # The last token of the latest match. Matches within it are skipped.
         for span in self._iter_spans(text, italics):
-            if span.last <= covered:
+            if span.last <= covered_to:
                 continue
             key = span.key
             is_hidden_title = key in self._titles and key not in self._visible_titles
@@ -198,14 +198,14 @@ class Matcher:
             if as_title is None and is_title and len(key) >= 4:
                 as_title = False
             if key in self._visible_names or (key in self._visible_titles and span.is_marked):
-                covered = span.last
+                covered_to = span.last
             elif key in self._names and (mention := _match_name(span, self._names[key])):
-                covered = span.last if mention.is_certain else covered
+                covered_to = span.last if mention.is_certain else covered_to
                 yield mention
                 if not mention.is_certain and as_title and is_hidden_title:
                     yield Mention(TermKind.work, self._titles[key], span.passage, True)
             elif key in self._visible_titles:
-                covered = span.last if as_title else covered
+                covered_to = span.last if as_title else covered_to
             elif is_hidden_title and as_title is not None:
                 yield Mention(TermKind.work, self._titles[key], span.passage, as_title)
 
@@ -233,7 +233,7 @@ class Matcher:
 
 
 class PrefixCollector(Matcher):
-    """Finds nothing, but collects the ``prefixes`` of all titles that a `Matcher` could find in its place."""
+    """Collects the ``prefixes`` of all titles that a `Matcher` could find, instead of returning mentions."""
 
     def __init__(self) -> None:
         super().__init__()

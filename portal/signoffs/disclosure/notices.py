@@ -78,8 +78,8 @@ def get_mention_notice(
 
     titles = works.load_candidate_titles(session, submission_id, list_prefixes) if submission_id else ()
 
-    def search(*others: str) -> tuple[list[Mention], list[Mention]]:
-        visible_names = [*list_party_names(view.frame), *others]
+    def search(*other_names: str) -> tuple[list[Mention], list[Mention]]:
+        visible_names = [*list_party_names(view.frame), *other_names]
         return search_with(Matcher(_list_names(line), titles, visible_names=visible_names))
 
     mentions, in_exhibits = search()
@@ -125,13 +125,13 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
         return ()  # The visible terms, which are slow to index, can only rule mentions out.
     matcher = Matcher(names, titles, visible_names=visible_names, visible_titles=visible_titles)
     mentions = [mention for mention in _search_text(session, view, matcher) if mention.is_certain]
-    found: dict[tuple[str, TermKind], NamedMember] = {}
+    results: dict[tuple[str, TermKind], NamedMember] = {}
     for mention in mentions:
         line = (names if mention.kind is TermKind.company else titles)[mention.term]
         answer = answers.get(line.member_id)
         has_answered = answer is not None and answer.vote_choice not in (None, VoteChoice.reserve)
-        found.setdefault((line.member_id, mention.kind), NamedMember(line.names, mention, has_answered))
-    return tuple(found.values())
+        results.setdefault((line.member_id, mention.kind), NamedMember(line.names, mention, has_answered))
+    return tuple(results.values())
 
 
 def _lists_publicly(approval: SignoffView) -> bool:
@@ -145,9 +145,11 @@ def _list_names(line: RollLine) -> list[str]:
 
 def _list_longer_names(roll: Sequence[RollLine], line: RollLine) -> list[str]:
     """Return the other members' names, such as an affiliate's, that are not just a form of this member's."""
-    own = {get_base_key(name) for name in _list_names(line)}
+    own_keys = {get_base_key(name) for name in _list_names(line)}
     names = (name for other in roll if other.member_id != line.member_id for name in _list_names(other))
-    return [name for name in names if any(key in (base := get_base_key(name)) and key != base for key in own)]
+    return [
+        name for name in names if any(key in (base := get_base_key(name)) and key != base for key in own_keys)
+    ]
 
 
 def _is_singled_out(session: Session, view: RoundView, member_id: str) -> bool:

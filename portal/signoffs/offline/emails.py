@@ -25,7 +25,7 @@ def request_offline_confirmation(session: Session, act: Actor, *, round_: RoundV
                 act,
                 "signoffs/heard",
                 seat,
-                about=heard_id,
+                event_id=heard_id,
                 context={**_build_round_context(round_), "heard_id": heard_id},
             )
 
@@ -37,7 +37,7 @@ def notify_offline_answer_rejected(
     for seat in members.list_active_seats(session, None):
         if seat.person_id == to != act.person_id:
             context = {**_build_round_context(round_), "heard_id": heard_id, "reason": reason}
-            _queue_email(session, act, "signoffs/heard_returned", seat, about=heard_id, context=context)
+            _queue_email(session, act, "signoffs/heard_returned", seat, event_id=heard_id, context=context)
 
 
 def notify_offline_answer_recorded(
@@ -55,7 +55,7 @@ def notify_offline_answer_recorded(
     }
     seats = members.list_active_seats(session, signoff.member_id, Role.signatory, Role.manager)
     for seat in seats:
-        _queue_email(session, act, "signoffs/recorded", seat, about=signoff.id, context=context)
+        _queue_email(session, act, "signoffs/recorded", seat, event_id=signoff.id, context=context)
     if seats:
         return
     member = members.load_member(session, signoff.member_id)
@@ -78,13 +78,13 @@ def _queue_email(
     template: str,
     seat: members.SeatView,
     *,
-    about: str,
+    event_id: str,
     context: Mapping[str, Any],
 ) -> None:
     outbox.enqueue_message(
         session,
         act,
-        key=f"{template}:{about}:{seat.id}",
+        key=f"{template}:{event_id}:{seat.id}",
         to=seat.email,
         language=seat.language,
         template=template,

@@ -31,7 +31,8 @@ from portal.signoffs.preconditions import (
 class OfflineAnswerView:
     """An offline answer. ``content`` is from `serialize_answer`; ``files`` have a name, size and digest.
 
-    ``state`` is ``waiting`` (for confirmation), ``confirmed`` or ``returned``.
+    ``state`` is ``waiting`` (for confirmation), ``confirmed`` or ``returned``. ``shown`` holds the digests of
+    the content that was answered.
     """
 
     id: str

@@ -119,11 +119,11 @@ def record_offline_answer(
         _require_recordable(session, act, view, member_id, heard, shown)
         with _report_with_source_errors(act, view, heard, uploads):
             decision, consents = parse_decision(decision), apply_consent_defaults(consents or {})
-            parsed_consents, objection = validate_answer_content(
+            parsed_consents, parsed_reservation = validate_answer_content(
                 session, view, decision, consents, reason, reservation, member_id=member_id
             )
-        content = preparation.serialize_answer(decision, parsed_consents, reason, objection)
-    new = OfflineAnswer(
+        content = preparation.serialize_answer(decision, parsed_consents, reason, parsed_reservation)
+    answer = OfflineAnswer(
         id=new_id(),
         round_id=round_id,
         member_id=member_id,
@@ -136,7 +136,7 @@ def record_offline_answer(
         person_name=act.person_name,
         at=act.at,
     )
-    return _submit_for_confirmation(session, act, view, new)
+    return _submit_for_confirmation(session, act, view, answer)
 
 
 def _require_on_roll(session: Session, round_id: str, member_id: str) -> None:
@@ -203,11 +203,11 @@ def _serialize_source(source: OfflineAnswerSource) -> dict[str, str]:
 
 def _store_evidence_file(upload: members.EvidenceUpload, files: EvidenceStore) -> dict[str, Any]:
     """Store an evidence file and return its metadata. The bytes are stored before any row refers to them."""
-    kind = detect_evidence_type(upload.data)
-    assert kind is not None  # Checked by validate_evidence_files.
+    media_type = detect_evidence_type(upload.data)
+    assert media_type is not None  # Checked by validate_evidence_files.
     return {
-        "name": build_evidence_filename(upload.name, kind),
-        "media_type": kind,
+        "name": build_evidence_filename(upload.name, media_type),
+        "media_type": media_type,
         "size": len(upload.data),
         "sha256": files.put(upload.data),
     }
@@ -232,8 +232,8 @@ def _require_nothing_newer(session: Session, round_id: str, member_id: str, answ
     if history and history[-1].recorded is None and history[-1].vote_choice is not None:
         raise Conflict(ANSWERED_DIRECTLY_MESSAGE)
     voided = {signoff.voided["id"] for signoff in history if signoff.voided}
-    own = [signoff for signoff in history if not signoff.voided and signoff.id not in voided]
-    if own and answered_at < own[-1].answered_at:
+    answers = [signoff for signoff in history if not signoff.voided and signoff.id not in voided]
+    if answers and answered_at < answers[-1].answered_at:
         raise Conflict(withdrawals.NEWER_ANSWER_MESSAGE)
 
 
@@ -307,12 +307,12 @@ def reject_offline_answer(
         )
     _insert_outcome(session, act, view, reason=reason.strip())
     log.append(session, act, "signoffs:answer:returned", heard_id, {"round": view.round_id})
-    decided = to_offline_view(session, answer)
+    rejected = to_offline_view(session, answer)
     round_ = build_round_view(session, row)
     emails.notify_offline_answer_rejected(
-        session, act, round_=round_, heard_id=heard_id, to=view.person_id, reason=decided.reason
+        session, act, round_=round_, heard_id=heard_id, to=view.person_id, reason=rejected.reason
     )
-    return decided
+    return rejected
 
 
 def _lock_offline_answer(
@@ -342,7 +342,7 @@ def _create_signoff(
     session: Session, act: Actor, round_: RoundView, view: OfflineAnswerView, submission: SubmissionRef
 ) -> ReceiptView:
     line = session.get_one(RollEntry, (round_.id, view.member_id))
-    new = NewSignoff(
+    signoff = NewSignoff(
         round=round_,
         line=line,
         decision=Decision(view.content["decision"]),
@@ -353,7 +353,7 @@ def _create_signoff(
         reservation=view.content["reservation"],
         evidence={"recorded": _build_provenance(act, view)},
     )
-    return find_receipt_by_key(session, line, new.key) or record_signoff(session, act, new)
+    return find_receipt_by_key(session, line, signoff.key) or record_signoff(session, act, signoff)
 
 
 def _build_provenance(act: Actor, view: OfflineAnswerView) -> dict[str, Any]:

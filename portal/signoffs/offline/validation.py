@@ -54,12 +54,12 @@ def validate_answer_source(
     heard: OfflineAnswerSource, *, opened_at: datetime, now: datetime
 ) -> Iterator[FieldError]:
     """Yield errors for missing details and for a time before the round opened or in the future."""
-    for field, text, sentence in (
+    for field, text, message in (
         ("name", heard.name, msg("Enter the representative’s name.")),
         ("office", heard.office, msg("Enter the representative’s job title.")),
     ):
         if not text.strip():
-            yield FieldError(field, sentence)
+            yield FieldError(field, message)
         elif len(text) > MAX_NAME:
             yield FieldError(field, msg("Enter no more than %(n)s characters.", n=MAX_NAME))
     if heard.channel not in set(Channel):
@@ -118,6 +118,6 @@ def build_evidence_filename(name: str, kind: str) -> str:
     """Return a download filename whose extension matches the media type *kind*."""
     if kind != "text/plain":
         return sanitize_evidence_name(name, kind)
-    ending = ".eml" if name.casefold().endswith(".eml") else ".txt"
+    extension = ".eml" if name.casefold().endswith(".eml") else ".txt"
     stem = PurePath(sanitize_evidence_name(name, "application/pdf").removesuffix(".pdf")).stem
-    return f"{stem or 'file'}{ending}"
+    return f"{stem or 'file'}{extension}"

@@ -45,7 +45,10 @@ RuleFormData = Mapping[str, Sequence[str]]
 
 @dataclass(frozen=True)
 class RuleNode:
-    """An unvalidated condition, or a group of conditions if ``kind`` is "all" or "any"."""
+    """An unvalidated condition, or a group of ``parts`` if ``kind`` is "all" or "any".
+
+    ``typed`` holds the condition's field values as entered.
+    """
 
     kind: str
     typed: Mapping[str, str] = field(default_factory=dict)
@@ -61,22 +64,22 @@ def parse_rule_form(given: RuleFormData, path: str = ROOT, depth: int = 1) -> Ru
     """Parse the tree from form data, or return None. Data that the form cannot produce is ignored."""
     kind = _get_first_value(given, f"{path}.kind")
     if kind in CONDITION_DEFAULTS:
-        typed = {name: _get_first_value(given, f"{path}.{name}") for name in CONDITION_DEFAULTS[kind]}
-        return RuleNode(kind, typed, tuple(given.get(f"{path}.members", ())))
+        values = {name: _get_first_value(given, f"{path}.{name}") for name in CONDITION_DEFAULTS[kind]}
+        return RuleNode(kind, values, tuple(given.get(f"{path}.members", ())))
     if kind not in GROUPS or depth >= MAX_DEPTH:
         return None
-    inner = (parse_rule_form(given, f"{path}.{n}", depth + 1) for n in range(1, MAX_CONDITIONS + 1))
-    return RuleNode(kind, parts=tuple(part for part in inner if part is not None))
+    children = (parse_rule_form(given, f"{path}.{n}", depth + 1) for n in range(1, MAX_CONDITIONS + 1))
+    return RuleNode(kind, parts=tuple(child for child in children if child is not None))
 
 
-def _get_first_value(given: RuleFormData, name: str) -> str:
-    return next(iter(given.get(name, ())), "")
+def _get_first_value(form_data: RuleFormData, name: str) -> str:
+    return next(iter(form_data.get(name, ())), "")
 
 
 def condition_to_tree(condition: Json) -> RuleNode:
     """Convert a parsed condition to a tree, wrapping a single condition in an "all" group."""
-    part = _to_node(condition)
-    return part if part.is_group else RuleNode("all", parts=(part,))
+    node = _to_node(condition)
+    return node if node.is_group else RuleNode("all", parts=(node,))
 
 
 def _to_node(condition: Json) -> RuleNode:
@@ -118,35 +121,35 @@ def edit_rule_tree(root: RuleNode, do: str, kind: str = "", category: str = "") 
     if not re.fullmatch(r"rule(\.\d{1,3})*", path):
         return root
     steps = [int(step) - 1 for step in path.split(".")[1:]]
-    new, depth = _create_node(kind, category), len(steps) + 1
-    if verb == "add" and new is not None and (depth + 1 < MAX_DEPTH or not new.is_group):
-        return _replace_at(root, steps, lambda part: (_append_child(part, new),))[0]
+    new_node, depth = _create_node(kind, category), len(steps) + 1
+    if verb == "add" and new_node is not None and (depth + 1 < MAX_DEPTH or not new_node.is_group):
+        return _replace_at(root, steps, lambda node: (_append_child(node, new_node),))[0]
     if verb == "remove" and steps:
-        return _replace_at(root, steps, lambda _part: ())[0]
+        return _replace_at(root, steps, lambda _node: ())[0]
     if verb == "group" and steps and depth < MAX_DEPTH:
         return _replace_at(
-            root, steps, lambda part: (part if part.is_group else RuleNode("any", parts=(part,)),)
+            root, steps, lambda node: (node if node.is_group else RuleNode("any", parts=(node,)),)
         )[0]
     if verb == "loosen" and steps:
-        return _replace_at(root, steps, lambda part: part.parts if part.is_group else (part,))[0]
+        return _replace_at(root, steps, lambda node: node.parts if node.is_group else (node,))[0]
     return root
 
 
-def _append_child(group: RuleNode, new: RuleNode) -> RuleNode:
-    return replace(group, parts=(*group.parts, new)) if group.is_group else group
+def _append_child(group: RuleNode, child: RuleNode) -> RuleNode:
+    return replace(group, parts=(*group.parts, child)) if group.is_group else group
 
 
 def _replace_at(
-    part: RuleNode, steps: Sequence[int], do: Callable[[RuleNode], tuple[RuleNode, ...]]
+    node: RuleNode, steps: Sequence[int], edit: Callable[[RuleNode], tuple[RuleNode, ...]]
 ) -> tuple[RuleNode, ...]:
-    """Return *part* with the node at path *steps* replaced by the nodes that *do* returns for it."""
+    """Return *node* with the node at path *steps* replaced by the nodes that *edit* returns for it."""
     if not steps:
-        return do(part)
+        return edit(node)
     step = steps[0]
-    if not 0 <= step < len(part.parts):
-        return (part,)
-    new = _replace_at(part.parts[step], steps[1:], do)
-    return (replace(part, parts=(*part.parts[:step], *new, *part.parts[step + 1 :])),)
+    if not 0 <= step < len(node.parts):
+        return (node,)
+    nodes = _replace_at(node.parts[step], steps[1:], edit)
+    return (replace(node, parts=(*node.parts[:step], *nodes, *node.parts[step + 1 :])),)
 
 
 def _create_node(kind: str, category: str) -> RuleNode | None:
@@ -172,20 +175,20 @@ def tree_to_rule(root: RuleNode, abstentions: str, reservations: str) -> dict[st
     return {**rule, "condition": _simplify(rule["condition"])}
 
 
-def _to_json(part: RuleNode) -> dict[str, Any]:
-    if part.is_group:
-        return {"kind": part.kind, "of": [_to_json(child) for child in part.parts]}
-    if part.kind == "must_include":
-        return {"kind": part.kind, "members": list(part.members)}
-    typed = {name: unicodedata.normalize("NFKC", text).strip() for name, text in part.typed.items()}
-    if part.kind == "share":
-        bound = "more_than" if typed.pop("bound") == "more_than" else "at_least"
-        return {"kind": part.kind, bound: typed.pop("at_least"), **typed}
+def _to_json(node: RuleNode) -> dict[str, Any]:
+    if node.is_group:
+        return {"kind": node.kind, "of": [_to_json(child) for child in node.parts]}
+    if node.kind == "must_include":
+        return {"kind": node.kind, "members": list(node.members)}
+    values = {name: unicodedata.normalize("NFKC", text).strip() for name, text in node.typed.items()}
+    if node.kind == "share":
+        bound = "more_than" if values.pop("bound") == "more_than" else "at_least"
+        return {"kind": node.kind, bound: values.pop("at_least"), **values}
     return {
-        "kind": part.kind,
+        "kind": node.kind,
         **{
             name: int(text) if name != "category" and re.fullmatch(r"[0-9]{1,9}", text) else text
-            for name, text in typed.items()
+            for name, text in values.items()
         },
     }
 
@@ -203,12 +206,12 @@ _ERROR_PATH: Final = re.compile(r"condition((?:\.of\[\d+\])*)(?:\.(\w+))?")
 def map_rule_errors(problems: Iterable[FieldError]) -> tuple[dict[str, LazyMessage], tuple[FieldError, ...]]:
     """Split the errors from `tree_to_rule` into messages by field name and errors without a field."""
     by_field: dict[str, LazyMessage] = {}
-    rest = []
+    unmapped = []
     for error in problems:
         match = _ERROR_PATH.fullmatch(error.where) if isinstance(error.where, str) else None
         if match is None or match[2] is None:
-            rest.append(error)
+            unmapped.append(error)
             continue
         path = ".".join([ROOT, *re.findall(r"\d+", match[1])])
         by_field[f"{path}.{'at_least' if match[2] == 'more_than' else match[2]}"] = error.sentence
-    return by_field, tuple(rest)
+    return by_field, tuple(unmapped)

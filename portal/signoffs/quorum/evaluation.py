@@ -127,10 +127,11 @@ class Tally:
 
 @dataclass(frozen=True)
 class ConditionResult:
-    """The result of one condition. ``have`` and ``need`` use the unit of ``sentence``.
+    """The result of one condition. ``have`` and ``need`` are the actual and required amounts.
 
-    ``missing`` describes the shortfall if the condition is not met. For ``declines_at_most``, ``need`` is the
-    maximum allowed. ``parts`` holds the results within an "all" or "any" group.
+    ``sentence`` describes the condition, and so their unit. ``missing`` describes the shortfall if the
+    condition is not met. For ``declines_at_most``, ``need`` is the maximum allowed. ``parts`` holds the
+    results within an "all" or "any" group.
     """
 
     kind: str
@@ -194,7 +195,7 @@ class _GroupedVotes:
         return groups
 
     def voters(self, *voices: VoteChoice | None) -> tuple[Voter, ...]:
-        return tuple(chain.from_iterable(self._by_choice[voice] for voice in voices))
+        return tuple(chain.from_iterable(self._by_choice[choice] for choice in voices))
 
     @cached_property
     def approving(self) -> tuple[Voter, ...]:
@@ -212,7 +213,7 @@ class _GroupedVotes:
 
     def base(self, of: str) -> tuple[Voter, ...]:
         ignored = VoteChoice.abstain if self.rule["abstentions"] == "ignored" else None
-        answered = self.voters(*(voice for voice in VoteChoice if voice is not ignored))
+        answered = self.voters(*(choice for choice in VoteChoice if choice is not ignored))
         return answered + self.unanswered if of == "roll" else answered
 
     @cached_property
@@ -228,12 +229,12 @@ class _GroupedVotes:
 
     @cached_property
     def declines(self) -> int:
-        voices = (
+        choices = (
             (VoteChoice.decline, VoteChoice.abstain)
             if self.rule["abstentions"] == "against"
             else (VoteChoice.decline,)
         )
-        return _sum_voters(self.voters(*voices))
+        return _sum_voters(self.voters(*choices))
 
 
 def evaluate_quorum(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]) -> Verdict:
@@ -241,30 +242,30 @@ def evaluate_quorum(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteC
 
     The order of the roll and votes does not matter. Votes from members that are not on the roll are ignored.
     """
-    count = _GroupedVotes(rule, tuple(roll), votes)
-    whole = _evaluate_condition(count, rule["condition"])
-    flat = whole.parts if whole.kind == "all" else (whole,)
-    return Verdict(whole.met, flat, count.tally)
+    grouped = _GroupedVotes(rule, tuple(roll), votes)
+    result = _evaluate_condition(grouped, rule["condition"])
+    conditions = result.parts if result.kind == "all" else (result,)
+    return Verdict(result.met, conditions, grouped.tally)
 
 
-def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResult:
+def _evaluate_condition(votes: _GroupedVotes, condition: Json) -> ConditionResult:
     kind = condition["kind"]
     if kind in {"all", "any"}:
-        return _evaluate_group(count, condition)
+        return _evaluate_group(votes, condition)
     if kind == "share":
-        return _evaluate_share(count, condition)
+        return _evaluate_share(votes, condition)
     if kind == "must_include":
-        return _evaluate_must_include(count, condition)
+        return _evaluate_must_include(votes, condition)
     if kind == "declines_at_most":
-        have, most = count.declines, condition["at_most"]
+        have, cap = votes.declines, condition["at_most"]
         missing = (
             None
-            if have <= most
-            else msg_plural("%(n)s fewer member declining", "%(n)s fewer members declining", have - most)
+            if have <= cap
+            else msg_plural("%(n)s fewer member declining", "%(n)s fewer members declining", have - cap)
         )
-        return ConditionResult(kind, have <= most, have, most, describe_condition(condition, {}), missing)
+        return ConditionResult(kind, have <= cap, have, cap, describe_condition(condition, {}), missing)
     if kind == "works_at_least":
-        have, need = sum(voter.works for voter in count.approving), condition["at_least"]
+        have, need = sum(voter.works for voter in votes.approving), condition["at_least"]
         missing = (
             None
             if have >= need
@@ -273,7 +274,7 @@ def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResul
             )
         )
         return ConditionResult(kind, have >= need, have, need, describe_condition(condition, {}), missing)
-    approving = count.approving
+    approving = votes.approving
     if kind == "category_at_least":
         approving = tuple(voter for voter in approving if voter.category == condition["category"])
     have, need = _sum_voters(approving), condition["at_least"]
@@ -296,11 +297,11 @@ def _describe_more_approvals(n: int) -> LazyMessage:
     return msg_plural("%(n)s more signature", "%(n)s more signatures", n)
 
 
-def _evaluate_group(count: _GroupedVotes, condition: Json) -> ConditionResult:
-    parts = tuple(_evaluate_condition(count, child) for child in condition["of"])
-    together = condition["kind"] == "all"
-    met = all(part.met for part in parts) if together else any(part.met for part in parts)
-    lacking = [
+def _evaluate_group(votes: _GroupedVotes, condition: Json) -> ConditionResult:
+    parts = tuple(_evaluate_condition(votes, child) for child in condition["of"])
+    needs_all = condition["kind"] == "all"
+    met = all(part.met for part in parts) if needs_all else any(part.met for part in parts)
+    shortfalls = [
         parenthesize_group(child, part.missing)
         for child, part in zip(condition["of"], parts, strict=True)
         if part.missing is not None
@@ -309,16 +310,16 @@ def _evaluate_group(count: _GroupedVotes, condition: Json) -> ConditionResult:
         kind=condition["kind"],
         met=met,
         have=sum(part.met for part in parts),
-        need=len(parts) if together else 1,
-        sentence=describe_condition(condition, {voter.member_id: voter.names for voter in count.roll}),
-        missing=None if met or not lacking else join_clauses(lacking, together=together),
+        need=len(parts) if needs_all else 1,
+        sentence=describe_condition(condition, {voter.member_id: voter.names for voter in votes.roll}),
+        missing=None if met or not shortfalls else join_clauses(shortfalls, together=needs_all),
         parts=parts,
     )
 
 
-def _evaluate_must_include(count: _GroupedVotes, condition: Json) -> ConditionResult:
-    names = {voter.member_id: voter.names for voter in count.roll}
-    approving = {voter.member_id for voter in count.approving}
+def _evaluate_must_include(votes: _GroupedVotes, condition: Json) -> ConditionResult:
+    names = {voter.member_id: voter.names for voter in votes.roll}
+    approving = {voter.member_id for voter in votes.approving}
     absent = [member for member in condition["members"] if member not in approving]
     missing = None
     if absent:
@@ -336,11 +337,11 @@ def _evaluate_must_include(count: _GroupedVotes, condition: Json) -> ConditionRe
     )
 
 
-def _evaluate_share(count: _GroupedVotes, condition: Json) -> ConditionResult:
+def _evaluate_share(votes: _GroupedVotes, condition: Json) -> ConditionResult:
     """Evaluate a share condition with exact rational arithmetic."""
     weighted = condition["by"] == "weight"
-    have = _sum_voters(count.approving, weighted=weighted)
-    base = _sum_voters(count.base(condition["of"]), weighted=weighted)
+    have = _sum_voters(votes.approving, weighted=weighted)
+    base = _sum_voters(votes.base(condition["of"]), weighted=weighted)
     need = _compute_threshold(condition, base)
     met = base > 0 and have >= need
     return ConditionResult(
@@ -349,7 +350,7 @@ def _evaluate_share(count: _GroupedVotes, condition: Json) -> ConditionResult:
         have,
         need,
         describe_condition(condition, {}),
-        None if met else _describe_share_shortfall(count, condition, have, base),
+        None if met else _describe_share_shortfall(votes, condition, have, base),
     )
 
 
@@ -364,24 +365,24 @@ def _compute_threshold(condition: Json, base: int) -> int:
     return max(1, math.ceil(Fraction(condition["at_least"]) * base))
 
 
-def _describe_share_shortfall(count: _GroupedVotes, condition: Json, have: int, base: int) -> LazyMessage:
+def _describe_share_shortfall(votes: _GroupedVotes, condition: Json, have: int, base: int) -> LazyMessage:
     """Describe the further approvals needed, allowing for new answers enlarging the ``answered`` base."""
     weighted = condition["by"] == "weight"
-    held = _sum_voters(count.held, weighted=weighted)
-    most = held + _sum_voters(count.unanswered, weighted=weighted)
+    held = _sum_voters(votes.held, weighted=weighted)
+    max_extra = held + _sum_voters(votes.unanswered, weighted=weighted)
 
-    def enough(extra: int) -> bool:
+    def is_enough(extra: int) -> bool:
         # Held approvals are already in the base. Only new answers add to it.
-        grown = max(0, extra - held) if condition["of"] == "answered" else 0
-        return have + extra >= _compute_threshold(condition, base + grown)
+        growth = max(0, extra - held) if condition["of"] == "answered" else 0
+        return have + extra >= _compute_threshold(condition, base + growth)
 
-    if most == 0 or not enough(most):
+    if max_extra == 0 or not is_enough(max_extra):
         return msg("signatures from companies that have already given a different answer")
-    more = bisect_left(range(1, most + 1), True, key=enough) + 1
+    needed = bisect_left(range(1, max_extra + 1), True, key=is_enough) + 1
     if weighted:
         return msg_plural(
             "more signatures with a total voting weight of %(n)s",
             "more signatures with a total voting weight of %(n)s",
-            more,
+            needed,
         )
-    return _describe_more_approvals(more)
+    return _describe_more_approvals(needed)

@@ -40,11 +40,11 @@ _PAGE_MESSAGES: Final[Mapping[str, LazyMessage]] = {
     "all eligible members approve": msg("all eligible members sign"),
     "all responding members approve": msg("all responding members sign"),
 }
-"""By the id of the record's message. The parameters and the count are taken from that message."""
+"""Page wording by the id of the record's message. Parameters and count come from that message."""
 
 
 def reword_rule(sentence: LazyMessage) -> LazyMessage:
-    """Return the description of a rule, or of one of its conditions, as pages word it."""
+    """Return the description of a rule, or of one of its conditions, in the wording of pages."""
     wording = _PAGE_MESSAGES.get(sentence.msgid, sentence)
     params = {
         name: reword_rule(value) if isinstance(value, LazyMessage) else value

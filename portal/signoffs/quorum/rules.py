@@ -158,14 +158,14 @@ def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
             ]
         )
 
-    def bound(condition: Json) -> dict[str, Any]:
+    def bind(condition: Json) -> dict[str, Any]:
         if condition["kind"] in {"all", "any"}:
-            return {**condition, "of": [bound(child) for child in condition["of"]]}
+            return {**condition, "of": [bind(child) for child in condition["of"]]}
         if condition["kind"] == "must_include":
             return {**condition, "members": [ids[key] for key in condition["members"]]}
         return dict(condition)
 
-    return {**rule, "condition": bound(rule["condition"])}
+    return {**rule, "condition": bind(rule["condition"])}
 
 
 def require_members(rule: Json, member_ids: Sequence[str]) -> dict[str, Any]:
@@ -201,14 +201,14 @@ def _parse_choice(value: Json, key: str, names: Sequence[str], problems: list[Fi
     return names[0]
 
 
-def _parse_integer(value: Json, key: str, problems: list[FieldError], where: str, least: int) -> int:
+def _parse_integer(value: Json, key: str, problems: list[FieldError], where: str, minimum: int) -> int:
     number = value.get(key)
-    if isinstance(number, int) and not isinstance(number, bool) and least <= number <= 10**9:
+    if isinstance(number, int) and not isinstance(number, bool) and minimum <= number <= 10**9:
         return number
     problems.append(
-        FieldError(f"{where}.{key}", msg("Enter a whole number of at least %(least)s.", least=least))
+        FieldError(f"{where}.{key}", msg("Enter a whole number of at least %(least)s.", least=minimum))
     )
-    return least
+    return minimum
 
 
 def parse_share(text: object) -> Fraction | None:
@@ -247,10 +247,10 @@ def _parse_condition(value: object, where: str, problems: list[FieldError], dept
         return {"kind": kind, "at_most": _parse_integer(value, "at_most", problems, where, 0)}
     if kind == "must_include":
         return {"kind": kind, "members": _parse_members(value, where, problems)}
-    least = 0 if depth == 1 and value == NO_MINIMUM else 1
+    minimum = 0 if depth == 1 and value == NO_MINIMUM else 1
     result: dict[str, Any] = {
         "kind": kind,
-        "at_least": _parse_integer(value, "at_least", problems, where, least),
+        "at_least": _parse_integer(value, "at_least", problems, where, minimum),
     }
     if kind == "category_at_least":
         category = value.get("category")
@@ -299,15 +299,15 @@ def _parse_share_condition(value: Json, where: str, problems: list[FieldError]) 
     if len(bounds) != 1:
         problems.append(FieldError(where, msg("Specify either “at_least” or “more_than” for a proportion.")))
     else:
-        part = parse_share(value[bounds[0]])
-        if part is None or (part == 1 and bounds[0] == "more_than"):
+        share = parse_share(value[bounds[0]])
+        if share is None or (share == 1 and bounds[0] == "more_than"):
             problems.append(
                 FieldError(
                     f"{where}.{bounds[0]}",
                     msg("Enter a fraction or percentage, such as “2/3” or “75%” (as a string in JSON)."),
                 )
             )
-        result[bounds[0]] = "1" if part is None else str(part)
+        result[bounds[0]] = "1" if share is None else str(share)
     result["of"] = _parse_choice(value, "of", ("roll", "answered"), problems, f"{where}.")
     result["by"] = _parse_choice(value, "by", ("members", "weight"), problems, f"{where}.")
     return result
@@ -347,7 +347,7 @@ def describe_quorum_rule(rule: Json, names: NamesById | None = None) -> LazyMess
 
 
 def describe_condition(condition: Json, names: NamesById) -> LazyMessage:
-    """Describe a condition as a clause that follows "when"."""
+    """Describe a condition as a clause that follows "if"."""
     kind = condition["kind"]
     if condition == NO_MINIMUM:
         return msg("any number of members sign")
@@ -393,17 +393,17 @@ def parenthesize_group(condition: Json, sentence: LazyMessage) -> LazyMessage:
 
 
 def _describe_share(condition: Json) -> LazyMessage:
-    part = condition.get("at_least") or condition["more_than"]
-    weight = condition["by"] == "weight"
+    share = condition.get("at_least") or condition["more_than"]
+    weighted = condition["by"] == "weight"
     if condition["of"] == "roll":
-        base = msg("eligible members (by voting weight)") if weight else msg("all eligible members")
+        base = msg("eligible members (by voting weight)") if weighted else msg("all eligible members")
     else:
-        base = msg("responding members (by voting weight)") if weight else msg("responding members")
+        base = msg("responding members (by voting weight)") if weighted else msg("responding members")
     if "more_than" in condition:
-        return msg("more than %(part)s of %(base)s approve", part=part, base=base)
-    if part == "1":
-        return msg("all %(base)s approve", base=base) if weight else _describe_unanimity(condition)
-    return msg("at least %(part)s of %(base)s approve", part=part, base=base)
+        return msg("more than %(part)s of %(base)s approve", part=share, base=base)
+    if share == "1":
+        return msg("all %(base)s approve", base=base) if weighted else _describe_unanimity(condition)
+    return msg("at least %(part)s of %(base)s approve", part=share, base=base)
 
 
 def _describe_unanimity(condition: Json) -> LazyMessage:

@@ -40,7 +40,7 @@ class ApprovalShortfall:
 
 @dataclass(frozen=True)
 class _Requirement:
-    """Each candidate's integer contribution to a condition, and the amount still missing."""
+    """Each candidate's integer contribution to a condition (``brings``), and the amount still missing."""
 
     brings: Mapping[str, int]
     missing: int
@@ -56,15 +56,15 @@ def compute_shortfall(
     voters = tuple(roll)
     if evaluate_quorum(rule, voters, votes).reached:
         return ApprovalShortfall(0, 0)
-    ways, solver = _expand_alternatives(rule["condition"]), _ShortfallSolver(rule, voters, votes)
-    if ways is None:
-        everybody = {**votes, **{voter.member_id: VoteChoice.approve for voter in solver.helpers}}
+    alternatives, solver = _expand_alternatives(rule["condition"]), _ShortfallSolver(rule, voters, votes)
+    if alternatives is None:
+        best_case = {**votes, **{voter.member_id: VoteChoice.approve for voter in solver.helpers}}
         return (
             ApprovalShortfall(1, len(solver.helpers))
-            if evaluate_quorum(rule, voters, everybody).reached
+            if evaluate_quorum(rule, voters, best_case).reached
             else None
         )
-    solutions = [bounds for way in ways if (bounds := solver.bounds(way)) is not None]
+    solutions = [bounds for option in alternatives if (bounds := solver.bounds(option)) is not None]
     return (
         ApprovalShortfall(
             min(solution.least for solution in solutions), min(solution.most for solution in solutions)
@@ -78,18 +78,18 @@ def _expand_alternatives(condition: Json) -> list[tuple[Json, ...]] | None:
     """Expand a condition to disjunctive normal form, or return None if it has too many alternatives."""
     if condition["kind"] not in {"all", "any"}:
         return [(condition,)]
-    inner = []
+    by_child = []
     for child in condition["of"]:
-        ways = _expand_alternatives(child)
-        if ways is None:
+        options = _expand_alternatives(child)
+        if options is None:
             return None
-        inner.append(ways)
-    count = prod(map(len, inner)) if condition["kind"] == "all" else sum(map(len, inner))
+        by_child.append(options)
+    count = prod(map(len, by_child)) if condition["kind"] == "all" else sum(map(len, by_child))
     if count > MAX_ALTERNATIVES:
         return None
     if condition["kind"] == "any":
-        return [way for ways in inner for way in ways]
-    return [tuple(child for way in choice for child in way) for choice in product(*inner)]
+        return [option for options in by_child for option in options]
+    return [tuple(child for option in choice for child in option) for choice in product(*by_child)]
 
 
 class _ShortfallSolver:
@@ -98,17 +98,17 @@ class _ShortfallSolver:
     def __init__(self, rule: Json, voters: Sequence[Voter], votes: Mapping[str, VoteChoice]) -> None:
         self.rule, self.voters, self.votes = rule, voters, votes
         holds = rule["reservations"] == "hold"
-        waits = {None, VoteChoice.reserve} if holds else {None}
-        counts = {VoteChoice.approve} if holds else {VoteChoice.approve, VoteChoice.reserve}
-        self.helpers = [voter for voter in voters if votes.get(voter.member_id) in waits]
-        self.approving = [voter for voter in voters if votes.get(voter.member_id) in counts]
+        pending_choices = {None, VoteChoice.reserve} if holds else {None}
+        counted_choices = {VoteChoice.approve} if holds else {VoteChoice.approve, VoteChoice.reserve}
+        self.helpers = [voter for voter in voters if votes.get(voter.member_id) in pending_choices]
+        self.approving = [voter for voter in voters if votes.get(voter.member_id) in counted_choices]
 
     def bounds(self, way: Sequence[Json]) -> ApprovalShortfall | None:
         """Return bounds on the approvals needed to meet every condition in *way*, or None if impossible."""
-        first = self._find_required(way)
-        if first is None:
+        required = self._find_required(way)
+        if required is None:
             return None
-        needed, short = first
+        needed, category_gaps = required
         sums = [
             self._sum(condition)
             for condition in way
@@ -116,62 +116,62 @@ class _ShortfallSolver:
         ]
         sums = [total for total in sums if total.missing > 0]
         if not sums:
-            certain = len(self._order_candidates(needed, short, {})[1])
-            return ApprovalShortfall(certain, certain)
-        least, most = 0, len(self.helpers)
+            forced_count = len(self._order_candidates(needed, category_gaps, {})[1])
+            return ApprovalShortfall(forced_count, forced_count)
+        lower, upper = 0, len(self.helpers)
         for contributions in (*(total.brings for total in sums), self._score_candidates(sums)):
-            order, forced = self._order_candidates(needed, short, contributions)
-            enough = [
+            order, forced = self._order_candidates(needed, category_gaps, contributions)
+            lengths = [
                 _find_shortest_prefix(order, len(forced), [total])
                 for total in sums
                 if total.brings is contributions
             ]
-            if None in enough:
+            if None in lengths:
                 return None
-            least = max([least, *(n for n in enough if n is not None)])
-            most = min(most, _find_shortest_prefix(order, len(forced), sums) or most)
-        return ApprovalShortfall(least, most)
+            lower = max([lower, *(n for n in lengths if n is not None)])
+            upper = min(upper, _find_shortest_prefix(order, len(forced), sums) or upper)
+        return ApprovalShortfall(lower, upper)
 
-    def _find_required(self, way: Sequence[Json]) -> tuple[set[str], dict[str, int]] | None:
+    def _find_required(self, conditions: Sequence[Json]) -> tuple[set[str], dict[str, int]] | None:
         """Return the required members and each category's shortfall, or None if they cannot be met."""
-        helpers = {voter.member_id for voter in self.helpers}
+        candidates = {voter.member_id for voter in self.helpers}
         approving = {voter.member_id for voter in self.approving}
         needed: set[str] = set()
-        short: dict[str, int] = {}
-        for condition in way:
+        gaps: dict[str, int] = {}
+        for condition in conditions:
             if condition["kind"] == "must_include":
                 needed |= set(condition["members"]) - approving
             elif condition["kind"] == "category_at_least":
                 category = condition["category"]
-                have = sum(voter.category == category for voter in self.approving)
-                short[category] = max(short.get(category, 0), condition["at_least"] - have)
-                if short[category] > sum(voter.category == category for voter in self.helpers):
+                approvals = sum(voter.category == category for voter in self.approving)
+                gaps[category] = max(gaps.get(category, 0), condition["at_least"] - approvals)
+                if gaps[category] > sum(voter.category == category for voter in self.helpers):
                     return None
             elif condition["kind"] == "declines_at_most" and not self._is_met(condition):
                 return None  # Further approvals cannot reduce the number of declines.
-        return (needed, short) if needed <= helpers else None
+        return (needed, gaps) if needed <= candidates else None
 
     def _is_met(self, condition: Json) -> bool:
         return evaluate_quorum({**self.rule, "condition": condition}, self.voters, self.votes).reached
 
     def _order_candidates(
-        self, needed: set[str], short: Mapping[str, int], brings: Mapping[str, int]
+        self, needed: set[str], category_gaps: Mapping[str, int], amounts: Mapping[str, int]
     ) -> tuple[list[str], list[str]]:
         """Return all candidates in greedy order, and separately the forced ones that lead that order.
 
         The forced candidates are the *needed* members and the largest contributors that fill each category.
         """
-        ranked = sorted(self.helpers, key=lambda voter: (-brings.get(voter.member_id, 0), voter.member_id))
-        left = dict(short)
+        ranked = sorted(self.helpers, key=lambda voter: (-amounts.get(voter.member_id, 0), voter.member_id))
+        gaps = dict(category_gaps)
         forced = [voter for voter in ranked if voter.member_id in needed]
         for voter in forced:
-            left[voter.category] = left.get(voter.category, 0) - 1
+            gaps[voter.category] = gaps.get(voter.category, 0) - 1
         for voter in ranked:
-            if voter.member_id not in needed and left.get(voter.category, 0) > 0:
-                left[voter.category] -= 1
+            if voter.member_id not in needed and gaps.get(voter.category, 0) > 0:
+                gaps[voter.category] -= 1
                 forced.append(voter)
-        rest = [voter.member_id for voter in ranked if voter not in forced]
-        return [*(voter.member_id for voter in forced), *rest], [voter.member_id for voter in forced]
+        optional = [voter.member_id for voter in ranked if voter not in forced]
+        return [*(voter.member_id for voter in forced), *optional], [voter.member_id for voter in forced]
 
     def _sum(self, condition: Json) -> _Requirement:
         kind = condition["kind"]
@@ -184,25 +184,25 @@ class _ShortfallSolver:
         return self._share(condition)
 
     def _share(self, condition: Json) -> _Requirement:
-        """Express ``have ≥ part × base`` in integers. A new answer also enlarges the ``answered`` base."""
+        """Express ``have ≥ share × base`` in integers. New answers also enlarge the ``answered`` base."""
 
         def size(voters: Iterable[Voter]) -> int:
             return sum(voter.weight if condition["by"] == "weight" else 1 for voter in voters)
 
-        part = Fraction(condition.get("at_least") or condition["more_than"])
+        share = Fraction(condition.get("at_least") or condition["more_than"])
         answered = condition["of"] == "answered"
-        out: set[VoteChoice | None] = {None} if answered else set()
-        out |= {VoteChoice.abstain} if self.rule["abstentions"] == "ignored" else set()
-        base = [voter for voter in self.voters if self.votes.get(voter.member_id) not in out]
+        excluded: set[VoteChoice | None] = {None} if answered else set()
+        excluded |= {VoteChoice.abstain} if self.rule["abstentions"] == "ignored" else set()
+        base = [voter for voter in self.voters if self.votes.get(voter.member_id) not in excluded]
         if size(base) == 0:  # With an empty base, the first approval is 100%.
             return _Requirement({voter.member_id: size([voter]) for voter in self.helpers}, 1)
-        brings = {
+        contributions = {
             voter.member_id: size([voter])
-            * (part.denominator - part.numerator * (answered and voter.member_id not in self.votes))
+            * (share.denominator - share.numerator * (answered and voter.member_id not in self.votes))
             for voter in self.helpers
         }
-        missing = part.numerator * size(base) - part.denominator * size(self.approving)
-        return _Requirement(brings, missing + ("more_than" in condition))
+        missing = share.numerator * size(base) - share.denominator * size(self.approving)
+        return _Requirement(contributions, missing + ("more_than" in condition))
 
     def _score_candidates(self, sums: Sequence[_Requirement]) -> dict[str, int]:
         """Score each candidate by the fraction of each sum's shortfall that it covers, added together."""
@@ -214,8 +214,8 @@ class _ShortfallSolver:
         }
 
 
-def _find_shortest_prefix(order: Sequence[str], begin: int, sums: Sequence[_Requirement]) -> int | None:
-    """Return the length (at least *begin*) of the shortest prefix that fills all *sums*, or None."""
-    sizes = range(begin, len(order) + 1)
+def _find_shortest_prefix(order: Sequence[str], min_size: int, sums: Sequence[_Requirement]) -> int | None:
+    """Return the length (at least *min_size*) of the shortest prefix that fills all *sums*, or None."""
+    sizes = range(min_size, len(order) + 1)
     index = bisect_left(sizes, True, key=lambda n: all(total.is_met_by(order[:n]) for total in sums))
     return sizes[index] if index < len(sizes) else None

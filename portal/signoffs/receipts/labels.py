@@ -115,7 +115,7 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
         return _describe_sign_on(act["evidence"], language)
     evidence, prepared = act["evidence"], act.get("prepared")
     record, proof = evidence.get("authority_record") or {}, evidence.get("proof") or {}
-    checked = (
+    verified_by = (
         f"{record['verified_by'] or ''} {_format_time(record['verified_at'], language)}".strip()
         if record
         else ""
@@ -127,7 +127,7 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
             record["verified_by"] or msg("the association").render(language),
         )
         if record.get("vouched")
-        else (msg("Signing authority verified by"), checked),
+        else (msg("Signing authority verified by"), verified_by),
         *_describe_request(evidence.get("signature_request"), language),
         (
             msg("Prepared by"),
@@ -154,9 +154,9 @@ def _describe_request(request: Mapping[str, Any] | None, language: str) -> list[
     if request is None:
         return []
     sender = request["sent_by"] or msg("the association").render(language)
-    declared = _format_time(request["declared_at"], language) if request["declared_at"] else ""
+    declared_at = _format_time(request["declared_at"], language) if request["declared_at"] else ""
     return [
-        (msg("Signing authority declared by the signer"), declared),
+        (msg("Signing authority declared by the signer"), declared_at),
         (msg("Request emailed by"), f"{sender} {_format_time(request['sent_at'], language)}"),
     ]
 

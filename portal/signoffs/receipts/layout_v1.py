@@ -69,20 +69,20 @@ def render_pages(
     """Render a receipt, with the letter's text from *list_lines* and the first table from *list_answer*."""
     receipt, language = proof["receipt"], wording.language
     title = replace_missing_glyphs(wording.format_phrase("title"), language)
-    about = PdfMetadata(
+    metadata = PdfMetadata(
         title=f"{title}: {get_localized_text(receipt['subject'], language)}",
         author=str(get_localized_text(receipt["frame"]["association"]["names"], language)),
         language=language,
         made_at=datetime.fromisoformat(receipt["act"]["evidence"]["signed_at"]),
     )
-    sheet = PdfCanvas(about, PAGE)
+    canvas = PdfCanvas(metadata, PAGE)
     description = wording.format_phrase("attachment")
-    sheet.attach(
+    canvas.attach(
         PdfAttachment(ATTACHMENT_NAME, "application/json", "Source", description, canonical_json(dict(proof)))
     )
     pages = paginate_blocks(_build_blocks(proof, title, wording, list_lines, list_answer), FRAME)
-    draw_pages(sheet, pages, FRAME, partial(_draw_footer, f"{title} {receipt['digest'][:19]}…", wording))
-    return sheet.finish()
+    draw_pages(canvas, pages, FRAME, partial(_draw_footer, f"{title} {receipt['digest'][:19]}…", wording))
+    return canvas.finish()
 
 
 def _build_blocks(
@@ -236,11 +236,11 @@ def _build_table(title_key: str, rows: Iterable[_Row], wording: Wording) -> Tabl
     )
 
 
-def _draw_footer(title: str, wording: Wording, sheet: PdfCanvas, page: int, pages: int) -> None:
+def _draw_footer(title: str, wording: Wording, canvas: PdfCanvas, page: int, pages: int) -> None:
     style = get_sans_family(wording.language)
     page_label = replace_missing_glyphs(
         wording.format_phrase("page", page=page, pages=pages), wording.language
     )
-    with sheet.artifact("Pagination"):
-        sheet.draw_text(FRAME.left, 42, title, 8.5, style=style, colour=GREY)
-        sheet.draw_text(FRAME.right, 42, page_label, 8.5, style=style, align="right", colour=GREY)
+    with canvas.artifact("Pagination"):
+        canvas.draw_text(FRAME.left, 42, title, 8.5, style=style, colour=GREY)
+        canvas.draw_text(FRAME.right, 42, page_label, 8.5, style=style, align="right", colour=GREY)

@@ -23,17 +23,17 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
     the file or this installation is at fault.
     """
     result = verify_proof_document(document, vkey)
-    same = result.is_valid and data in _render_candidates(document)
+    matches = result.is_valid and data in _render_candidates(document)
     detail = (
         msg("The pages match the portal’s receipt for this answer.")
-        if same
+        if matches
         else msg(
             "Do not rely on this PDF’s pages, as they do not match its embedded file. Extract that file "
             "and verify it separately."
         )
     )
-    check = ReceiptCheck("pages", msg("PDF pages"), holds=same, seen=detail)
-    if result.is_valid and not same and any(map(SPECIMENS.is_changed, list_layout_numbers(document))):
+    check = ReceiptCheck("pages", msg("PDF pages"), holds=matches, seen=detail)
+    if result.is_valid and not matches and any(map(SPECIMENS.is_changed, list_layout_numbers(document))):
         reason = msg(
             "The pages were not compared, because a built-in sample receipt also renders differently. "
             "Extract the embedded file and verify it separately."

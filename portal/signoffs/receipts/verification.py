@@ -27,14 +27,14 @@ NOT_VERIFIED_MESSAGE: Final = msg("This file does not prove that the answer is i
 
 @dataclass(frozen=True)
 class ReceiptCheck:
-    """The result of one check. ``seen`` explains the outcome."""
+    """The result of one check. ``holds`` is True if it passed, and ``seen`` explains the outcome."""
 
     name: str
     title: LazyMessage
     holds: bool
     seen: LazyMessage
     is_possible: bool = True
-    """False if this installation could not make the check. It then does not hold, but has not failed."""
+    """False if this installation could not run the check, which then has neither passed nor failed."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +51,7 @@ class ReceiptVerification:
 
     @property
     def finished(self) -> bool:
-        """False if no check failed but one could not be made."""
+        """False if no check failed but one could not be run."""
         return self.is_valid or any(step.is_possible and not step.holds for step in self.steps)
 
     def lines(self, language: str) -> Iterator[str]:
@@ -122,13 +122,13 @@ def _voiding_matches(document: Mapping[str, Any], vkey: str) -> bool:
 
 
 def _run_check(
-    name: str, title: LazyMessage, holds: Callable[[], Any], good: LazyMessage, bad: LazyMessage
+    name: str, title: LazyMessage, predicate: Callable[[], Any], success: LazyMessage, failure: LazyMessage
 ) -> ReceiptCheck:
     try:
-        passed = bool(holds())
+        passed = bool(predicate())
     except (NoteError, *_MALFORMED_ERRORS):
         passed = False
-    return ReceiptCheck(name, title, passed, good if passed else bad)
+    return ReceiptCheck(name, title, passed, success if passed else failure)
 
 
 def _text_matches(document: Mapping[str, Any]) -> bool:
