@@ -68,13 +68,13 @@ def countersign_letter(
     *revision_digest* and *frame_digest* identify the text and frame that were displayed. The votes are
     recounted in the same transaction and the tally is stored in the evidence. Idempotent per officer.
     After the last signature, staff are asked by email to issue the letter, unless *ask_to_issue* is False.
-    *changes_digest* identifies the changes since closing that were displayed, if there was a page.
+    *changes_digest* identifies the changes since closing that were displayed, if any were.
 
     Raises `StaleDataError` if a digest differs, and `Conflict` if the round is not carried, was returned to
     drafting or has lost its quorum.
     """
-    about = step_up_binding(round_id, revision_digest, frame_digest)
-    require_permission(act, Permission.countersignature_place, about=about)
+    binding = step_up_binding(round_id, revision_digest, frame_digest)
+    require_permission(act, Permission.countersignature_place, about=binding)
     row = db.lock_row(session, Round, round_id)
     letter = drafting.lock_letter(session, row.letter_id)
     countersigning = _get_countersigning(session, row)
@@ -88,8 +88,8 @@ def countersign_letter(
     if existing is not None and countersigning.state is not CountersigningState.refused:
         return _to_countersigning_view(session, row)
     authority = require_live_seat(session, act, Permission.countersignature_place)
-    if (why := separation_of_duties.find_duty_conflict(session, act, row)) is not None:
-        raise Forbidden(why)
+    if (conflict := separation_of_duties.find_duty_conflict(session, act, row)) is not None:
+        raise Forbidden(conflict)
     view = build_round_view(session, row)
     if revision_digest != view.revision_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
@@ -206,8 +206,8 @@ def _require_printable(texts: Iterable[str]) -> None:
     This is checked at signing rather than at issuance because only the officer can change their name.
     """
     for text in texts:
-        plain = text.isascii() and text.isprintable()
-        if not plain and (code := describe_unprintable_char(text, "serif-bold")):
+        is_ascii = text.isascii() and text.isprintable()
+        if not is_ascii and (code := describe_unprintable_char(text, "serif-bold")):
             raise Conflict(
                 msg(
                     "“%(text)s” contains a character that cannot be printed (%(code)s). Edit your name "
@@ -243,8 +243,8 @@ def _complete_if_fully_signed(
 ) -> bool:
     """Complete the countersigning and return True if enough officers have signed."""
     query = sa.select(sa.func.count()).select_from(Countersignature)
-    signed = session.scalar(query.where(Countersignature.round_id == row.id)) or 0
-    if signed < row.officers_needed:
+    count = session.scalar(query.where(Countersignature.round_id == row.id)) or 0
+    if count < row.officers_needed:
         return False
     countersigning.state = transition(
         COUNTERSIGNING_TRANSITIONS,
@@ -254,7 +254,7 @@ def _complete_if_fully_signed(
     )
     countersigning.closed_at, countersigning.closed_by = act.at, act.person_id
     session.flush()
-    log.append(session, act, "signoffs:countersigning:completed", row.id, {"signatures": signed})
+    log.append(session, act, "signoffs:countersigning:completed", row.id, {"signatures": count})
     return True
 
 

@@ -185,7 +185,7 @@ class CountersigningView:
     needed: int
     signatures: tuple[CountersignatureView, ...]
     void_reference: str | None = None
-    """The letter's number, if staff cancelled it before it was sealed. ``reason`` is then theirs."""
+    """The letter's number, if staff cancelled it before it was sealed. ``reason`` is then staff's."""
 
 
 @dataclass(frozen=True)
@@ -239,7 +239,7 @@ class RoundView:
 
     @property
     def has_minimum(self) -> bool:
-        """Whether the rule asks for any signature. If not, meeting it is no news."""
+        """Whether the rule requires any signature. If not, reaching the quorum is not worth reporting."""
         return bool(self.rule["condition"] != NO_MINIMUM)
 
     @property
@@ -268,8 +268,8 @@ class RoundView:
     @property
     def can_resolve_reservations(self) -> bool:
         """Whether reservations can still be answered and lifted, which ends when an officer signs."""
-        part = self.countersigning
-        is_countersigning = part is not None and (part.state != "open" or bool(part.signatures))
+        process = self.countersigning
+        is_countersigning = process is not None and (process.state != "open" or bool(process.signatures))
         return (
             self.state in {RoundState.open, RoundState.carried}
             and not is_countersigning
@@ -278,8 +278,8 @@ class RoundView:
 
     def counted_at(self, now: datetime) -> datetime:
         """Return the time to tally at: the closing time of a lapsed or cancelled round, otherwise *now*."""
-        over = self.state in {RoundState.lapsed, RoundState.cancelled}
-        return self.closed_at if over and self.closed_at is not None else now
+        is_over = self.state in {RoundState.lapsed, RoundState.cancelled}
+        return self.closed_at if is_over and self.closed_at is not None else now
 
     def displayed_at(self, now: datetime) -> datetime:
         """Return the time to tally at for display only: in an open round, after every objection period.
@@ -293,7 +293,7 @@ class RoundView:
 
 @dataclass(frozen=True)
 class DeadlineExtension:
-    """A deadline extension made at ``at``. Members can read ``reason``."""
+    """A deadline extension from ``earlier`` to ``later``, made at ``at``. Members can read ``reason``."""
 
     earlier: datetime
     later: datetime
@@ -317,7 +317,7 @@ class ReminderView:
 
 @dataclass(frozen=True)
 class ReceiptView:
-    """The receipt for a sign-off: its JSON document and the logged digest."""
+    """The receipt for a sign-off: its JSON document, which ``write`` builds, and the logged digest."""
 
     signoff: SignoffView
     write: Callable[[], Mapping[str, Any]] = field(compare=False, repr=False)

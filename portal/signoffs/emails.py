@@ -21,7 +21,7 @@ from portal.signoffs.rounds.frame import get_assurance, list_issuer_ids
 
 _Reader = members.SeatView | members.Recipient
 _CONTACT_ID: Final = "contact"
-"""Takes the place of a request's id for a member's contact address, which has no link."""
+"""A placeholder request id for a member's contact email address, which has no personal link."""
 
 
 def notify_members(
@@ -169,7 +169,7 @@ def list_recipients(addressee: Mapping[str, Any]) -> list[dict[str, str] | str]:
 
 
 def build_round_context(round_: RoundView) -> dict[str, Any]:
-    """Return what every email about a round says: who asks, the letter, its addressees and the deadline."""
+    """Return the template context of every email about a round: sender, letter, addressees and deadline."""
     return {
         "association_names": dict(round_.frame["association"]["names"]),
         "subject": dict(round_.subject),

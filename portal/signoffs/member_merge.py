@@ -16,28 +16,29 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
     """Return the unfinished votes that block the merge, and the sign-offs that stay with the duplicate.
 
     A vote is unfinished while it can still lead to a letter that has no number yet: the company would count
-    twice in it. A vote that was sent back, superseded or cancelled blocks nothing.
+    twice in it. A vote that was sent back, superseded or cancelled blocks nothing. *twin_id* is the
+    duplicate member.
     """
     rounds = _list_unissued_rounds(session, twin_id)
-    running = [row for row in rounds if build_round_view(session, row).leads_to_letter]
-    refusals = tuple(
+    unfinished = [row for row in rounds if build_round_view(session, row).leads_to_letter]
+    blockers = tuple(
         msg(
             "This member has been asked to sign revision %(number)s of “%(subject)s”, which is still in "
             "progress. Before merging, close signing, or issue or discard the letter.",
             number=drafting.load_revision(session, row.revision_id).number,
             subject=get_localized_text(drafting.load_letter(session, row.letter_id).title, "ja"),
         )
-        for row in running
+        for row in unfinished
     )
-    signed = session.scalar(
+    answer_count = session.scalar(
         sa.select(sa.func.count()).select_from(Signoff).where(Signoff.member_id == twin_id)
     )
     summary = msg_plural(
         "%(n)s answer, recorded under the member’s name at the time",
         "%(n)s answers, recorded under the member’s name at the time",
-        signed or 0,
+        answer_count or 0,
     )
-    return MergePlan(refusals, (), (summary,) if signed else ())
+    return MergePlan(blockers, (), (summary,) if answer_count else ())
 
 
 def _list_unissued_rounds(session: Session, member_id: str) -> list[Round]:

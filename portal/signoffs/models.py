@@ -240,7 +240,7 @@ class RollEntry(Base):
 
 SUPPORTER_DECISIONS: Final = frozenset({Decision.approve, Decision.decline})
 IS_MEMBER: Final = RollEntry.kind != SUPPORTER_KIND
-"""The condition that a roll entry counts. Every query of a whole roll needs it."""
+"""The condition that excludes supporters. Every query of a whole roll needs it."""
 
 
 def is_supporter_id(member_id: sa.SQLColumnExpression[str]) -> sa.Exists:

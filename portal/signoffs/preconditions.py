@@ -121,9 +121,9 @@ def get_current_submission(session: Session, campaign_id: str, member_id: str) -
 
 def require_current(view: RoundView, submission: SubmissionRef, shown: DisplayedDigests) -> None:
     """Raise `StaleDataError` if any displayed content has changed (invariant 2)."""
-    now = get_current_digests(view, submission.digest).as_json()
+    current = get_current_digests(view, submission.digest).as_json()
     for name, digest in shown.as_json().items():
-        if digest != now[name]:
+        if digest != current[name]:
             raise StaleDataError(STALE_CONTENT_MESSAGES[name])
 
 

@@ -251,25 +251,25 @@ def find_letter_ballot(session: Session, act: Actor, *, letter_id: str) -> Membe
 
 def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot:
     round_id = view.id
-    entry, merged_acts = merged_entries.choose_ballot_entry(session, act, view)
-    acts = answer_history.list_round_signoffs(session, view, entry.member_id)
-    current = acts[-1] if acts and acts[-1].vote_choice is not None else None
+    entry, merged_history = merged_entries.choose_ballot_entry(session, act, view)
+    history = answer_history.list_round_signoffs(session, view, entry.member_id)
+    current = history[-1] if history and history[-1].vote_choice is not None else None
     names: list[Mapping[str, str]] = []
     at = view.displayed_at(act.at)
     if view.visibility is Visibility.names:
         signoffs = signoff_tally.current_signoffs(session, round_id, at)
-        named = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
-        names = [line.names for line in get_roll(session, round_id) if line.member_id in named]
+        public_ids = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
+        names = [line.names for line in get_roll(session, round_id) if line.member_id in public_ids]
     return MemberBallot(
         view,
         to_roll_line(entry),
-        merged_acts + acts,
+        merged_history + history,
         current,
         None if view.visibility is Visibility.nothing else signoff_tally.get_tally(session, round_id, at),
         tuple(names),
         answer_history.find_last_approved_revision(session, view.letter_id, entry.member_id, view.number),
         current is not None and _is_stale(session, act, view, current),
-        view.accepts_answers(act.at) and bool(find_unsigned_lists(session, view, acts[-1:])),
+        view.accepts_answers(act.at) and bool(find_unsigned_lists(session, view, history[-1:])),
     )
 
 
@@ -343,23 +343,23 @@ def _build_proofs(
 ) -> dict[str, Mapping[str, Any]]:
     """Return the proof documents of the receipts that can be proved, by id. *voiding* is for a single one."""
     by_id = {receipt.signoff.id: receipt for receipt in receipts}
-    signed = {(receipt.signoff.act["round"]["letter"], receipt.signoff.text) for receipt in receipts}
+    text_keys = {(receipt.signoff.act["round"]["letter"], receipt.signoff.text) for receipt in receipts}
     texts = {
         digest: drafting.load_revision(
             session, get_revision_by_digest(session, letter_id, digest).id
         ).document.as_json()
-        for letter_id, digest in signed
+        for letter_id, digest in text_keys
     }
     return {
-        key: document.build_proof_document(
-            by_id[key].document,
-            text=texts[by_id[key].signoff.text],
+        signoff_id: document.build_proof_document(
+            by_id[signoff_id].document,
+            text=texts[by_id[signoff_id].signoff.text],
             proof=proof.text(),
             opening=opening,
             vkey=vkey,
             voiding=voiding,
         )
-        for key, (proof, opening) in log.find_opened_proofs(
+        for signoff_id, (proof, opening) in log.find_opened_proofs(
             session, document.SIGNOFF_LOG_KIND, by_id, vkey=vkey
         ).items()
     }
@@ -373,8 +373,8 @@ def leave_campaign(
     member_id = act.member_id or ""
     # Opening a round takes the same lock, so the member cannot leave while a roll is being built.
     campaigns.lock_campaign(session, campaign_id)
-    if (vote := find_round_blocking_leave(session, act, campaign_id=campaign_id)) is not None:
-        raise Conflict(CANNOT_LEAVE_MESSAGES[vote.state])
+    if (round_ := find_round_blocking_leave(session, act, campaign_id=campaign_id)) is not None:
+        raise Conflict(CANNOT_LEAVE_MESSAGES[round_.state])
     return campaigns.end_participation(
         session, act, campaign_id=campaign_id, member_id=member_id, reason=reason
     )

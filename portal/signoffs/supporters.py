@@ -48,7 +48,7 @@ class SignOnAnswer:
     """What a visitor entered and confirmed with a code at ``confirmed_at``.
 
     ``shown`` holds the digests of the round that was displayed; for a supplement, that of the original letter
-    will do. ``logo`` describes a stored image, like a member's.
+    is accepted. ``logo`` describes a stored image, like a member's.
     """
 
     organisation: str
@@ -110,12 +110,12 @@ def accept_answers(
     names = [{answer.language: answer.organisation} for answer in answers]
     lines, requests, rows = [], [], []
     ids = create_supporters(session, act, zip(names, (answer.logo for answer in answers), strict=True))
-    for member_id, own, answer in zip(ids, names, answers, strict=True):
-        line = RollLine(member_id, SUPPORTER_KIND, own, answer.language, "", "", "", 0, None, None, 0, act.at)
+    for member_id, org, answer in zip(ids, names, answers, strict=True):
+        line = RollLine(member_id, SUPPORTER_KIND, org, answer.language, "", "", "", 0, None, None, 0, act.at)
         lines.append({"round_id": round_id, **serialize_roll_line(line), "location": answer.location})
         requests.append(request := _build_request(act, view, member_id, answer))
-        signer, new = _describe_answer(session, act, texts[answer.shown], line, answer, request["id"])
-        rows.append(build_signoff_row(signer, new, sequence=1))
+        signer, signoff = _describe_answer(session, act, texts[answer.shown], line, answer, request["id"])
+        rows.append(build_signoff_row(signer, signoff, sequence=1))
     db.bulk_insert(session, RollEntry.__table__, lines)
     db.bulk_insert(session, SignatureRequest.__table__, requests)
     store_signoffs(session, act, rows)
@@ -145,11 +145,11 @@ def accept_as_member(
         view = build_round_view(session, session.get_one(Round, round_id))
     elif line.kind == SUPPORTER_KIND or tally.list_signoff_history(session, round_id, member_id):
         raise Conflict(msg("This member has already answered."))
-    signed = _require_signed_text(session, view, answer.shown)
+    signed_view = _require_signed_text(session, view, answer.shown)
     request = _build_request(act, view, member_id, answer)
     line = session.get_one(RollEntry, (round_id, member_id))
-    signer, new = _describe_answer(session, act, signed, line, answer, request["id"])
-    receipt = record_signoff(session, signer, new)
+    signer, signoff = _describe_answer(session, act, signed_view, line, answer, request["id"])
+    receipt = record_signoff(session, signer, signoff)
     if any(not row.for_works for row in dispatch.lock_current(session, view.letter_id, [member_id])):
         return AcceptedAnswer(member_id, receipt.signoff.id, None)
     db.bulk_insert(session, SignatureRequest.__table__, [request])
@@ -159,21 +159,21 @@ def accept_as_member(
 def find_signed_text(session: Session, view: RoundView, shown: DisplayedDigests) -> RoundView | None:
     """Return the round with the text that was *shown*, or None if that is materially out of date.
 
-    The text from before an editorial correction still serves: `amendment_rules` decides whether it counts.
+    The text from before an editorial correction is accepted: `amendment_rules` decides whether it counts.
     """
-    first = drafting.load_letter(session, view.letter_id).supplements
-    rounds = (view, build_round_view(session, get_round_row(session, first.round_id))) if first else (view,)
-    texts = {view.revision_digest, *(amendment.before_digest for amendment in view.amendments)}
+    parent = drafting.load_letter(session, view.letter_id).supplements
+    rounds = (view, build_round_view(session, get_round_row(session, parent.round_id))) if parent else (view,)
+    digests = {view.revision_digest, *(amendment.before_digest for amendment in view.amendments)}
     terms = {(round_.consent_digest, round_.frame_digest) for round_ in rounds}
-    if shown.revision not in texts or (shown.consents, shown.frame) not in terms:
+    if shown.revision not in digests or (shown.consents, shown.frame) not in terms:
         return None
-    text = get_revision_by_digest(session, view.letter_id, shown.revision)
+    revision = get_revision_by_digest(session, view.letter_id, shown.revision)
     return replace(
         view,
-        revision_id=text.id,
-        revision_number=text.number,
-        revision_digest=text.digest,
-        subject=text.subject,
+        revision_id=revision.id,
+        revision_number=revision.number,
+        revision_digest=revision.digest,
+        subject=revision.subject,
     )
 
 

@@ -133,12 +133,12 @@ def get_tally_cache_time(session: Session, round_id: str, at: datetime) -> datet
     A tally at that time equals a tally at *at*. Using it as the key lets `db.cached_query` share results
     between requests made at different times.
     """
-    turns = (
-        turn
+    times = (
+        time
         for amendment in list_amendments(session, round_id)
-        for turn in (amendment.at, amendment.object_until)
+        for time in (amendment.at, amendment.object_until)
     )
-    return max((turn for turn in turns if turn <= at), default=_MIN_TIME)
+    return max((time for time in times if time <= at), default=_MIN_TIME)
 
 
 @db.cached_query
@@ -203,7 +203,7 @@ def list_late_withdrawals(session: Session, round_id: str) -> tuple[SignoffView,
 
 
 def filter_approvals(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) -> tuple[SignoffView, ...]:
-    """Return the current sign-offs that count as approvals under *rule*, ordered by member id."""
+    """Return the current sign-offs (*stand*) that count as approvals under *rule*, ordered by member id."""
     holds_reservations = rule["reservations"] == "hold"
     return tuple(
         signoff
@@ -214,7 +214,7 @@ def filter_approvals(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) 
 
 
 def is_quorum_met_without(session: Session, round_id: str, gone: Collection[str], at: datetime) -> bool:
-    """Return True if the quorum would be met had the members in *withdrawn_ids* not answered."""
+    """Return True if the quorum would be met had the members with the ids in *gone* not answered."""
     row = session.get_one(Round, round_id)
     signoffs = {
         member: signoff
@@ -237,12 +237,12 @@ def get_answer_validities(
     period, so that runs until the letter gets its number.
     """
     row = get_round_row(session, round_id)
-    applied = list_amendments(session, round_id)
-    objected = _load_objections(session, round_id) if applied else {}
+    amendments = list_amendments(session, round_id)
+    objected = _load_objections(session, round_id) if amendments else {}
     return {
         member_id: get_answer_validity(
             _to_answer_terms(signoff, objected),
-            applied,
+            amendments,
             (row.frozen_at if signoff.is_supporter else row.closed_at) or at,
         )
         for member_id, signoff in given.items()
@@ -274,8 +274,8 @@ def _load_objections(session: Session, round_id: str) -> Mapping[str, set[str]]:
 
 
 def _to_answer_terms(signoff: SignoffView, objected: Mapping[str, set[str]]) -> AnswerTerms:
-    allowed = None if signoff.consents is None else signoff.consents.corrections
-    return AnswerTerms(signoff.text, allowed, objected.get(signoff.member_id, ()))
+    allows_corrections = None if signoff.consents is None else signoff.consents.corrections
+    return AnswerTerms(signoff.text, allows_corrections, objected.get(signoff.member_id, ()))
 
 
 def current_signoffs(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
@@ -321,7 +321,7 @@ def _filter_by_validity(
 
 
 def build_voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> tuple[Voter, ...]:
-    """Convert the roll to `Voter` objects, taking the number of works from a member's sign-off if any."""
+    """Convert the roll to `Voter` objects, with the works of a member's sign-off in *stand*, if any."""
     return tuple(
         Voter(
             line.member_id,
@@ -385,11 +385,11 @@ def _load_votes(session: Session, row: Round, at: datetime) -> tuple[Sequence[Vo
 
 def get_answer_reader(session: Session, round_id: str, at: datetime) -> vote_groups.AnswerReader:
     """Return a reader for the round's answers at time *at*, or at its closing time if it is closed."""
-    applied = list_amendments(session, round_id)
-    if not applied:
+    amendments = list_amendments(session, round_id)
+    if not amendments:
         return vote_groups.AnswerReader((), {}, at)
     until = get_round_row(session, round_id).closed_at or at
-    return vote_groups.AnswerReader(applied, _load_objections(session, round_id), until)
+    return vote_groups.AnswerReader(amendments, _load_objections(session, round_id), until)
 
 
 def count_open_reservations(session: Session, round_id: str, at: datetime) -> int:
@@ -435,10 +435,10 @@ def evaluate_prospects(session: Session, round_id: str, at: datetime) -> tuple[V
     """
     row = get_round_row(session, round_id)
     voters, votes = _load_votes(session, row, at)
-    settled = {member: voice for member, voice in votes.items() if voice is not VoteChoice.reserve}
-    best = {voter.member_id: settled.get(voter.member_id, VoteChoice.approve) for voter in voters}
+    settled = {member: vote for member, vote in votes.items() if vote is not VoteChoice.reserve}
+    best_case = {voter.member_id: settled.get(voter.member_id, VoteChoice.approve) for voter in voters}
     current = _require_any_signature(session, row, at, evaluate_quorum(row.rule, voters, votes))
-    return current, evaluate_quorum(row.rule, voters, best)
+    return current, evaluate_quorum(row.rule, voters, best_case)
 
 
 def get_tally(session: Session, round_id: str, at: datetime) -> Tally:

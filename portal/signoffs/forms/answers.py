@@ -59,7 +59,7 @@ _LISTING_BY_NAMING: Final = {"public": "public", "addressee": "addressee", "unna
 
 
 def _describe_field(field: Field) -> tuple[str, str]:
-    """Return a field's label, and its value as the page words it."""
+    """Return a field's label, and its value as displayed."""
     labels = {True: _l("Yes"), **dict(getattr(field, "choices", ()))}
     return field.label.text, labels.get(field.data, field.data)
 
@@ -154,7 +154,7 @@ class SignoffForm(StepUpForm):
 
     @property
     def entered_latin_name(self) -> str | None:
-        """The ``latin_name`` for `submit_signoff`. A link cannot show an earlier one, so cannot clear it."""
+        """The ``latin_name`` for `submit_signoff`. A link can neither show nor clear an earlier one."""
         return self.latin_name.data or (None if self.earlier.data == UNSEEN else self.latin_name.data)
 
     @property
@@ -169,9 +169,9 @@ class SignoffForm(StepUpForm):
 
     def fill(self, content: Mapping[str, Any]) -> None:
         """Populate the form from a prepared answer (see `serialize_answer`)."""
-        objection = content["reservation"] or {}
+        reservation = content["reservation"] or {}
         self.decision.data, self.reason.data = content["decision"], content["reason"]
-        self.section.data, self.reservation.data = objection.get("section_id"), objection.get("text", "")
+        self.section.data, self.reservation.data = reservation.get("section_id"), reservation.get("text", "")
         self.fill_consents(content["consents"])
 
     def require_title(self) -> None:

@@ -32,7 +32,7 @@ class LinkTask(StrEnum):
     view = "view"
 
 
-_NOT_CARRIED: Final = frozenset({"csrf_token", "email_code", "password", "code", "passkey", "logo"})
+_UNREPEATED_FIELDS: Final = frozenset({"csrf_token", "email_code", "password", "code", "passkey", "logo"})
 
 
 class CodeForm(Form):
@@ -51,7 +51,7 @@ class CodeForm(Form):
         return [
             (field.name, "y" if field.data is True else str(field.data))
             for field in self
-            if field.data and field.name not in _NOT_CARRIED
+            if field.data and field.name not in _UNREPEATED_FIELDS
         ]
 
 
@@ -62,7 +62,7 @@ class LinkForm(CodeForm, SignoffForm):
 
 
 class ResumeForm(CodeForm):
-    """A new code for a session that has ended, with the page to return to or the interrupted form."""
+    """A new code for a session that has ended, with the page to return to or the saved form (``kept``)."""
 
     template = "signoffs/sign_resume.html"
 
@@ -105,7 +105,7 @@ class DraftForm(CodeForm):
 
     @property
     def location(self) -> PassageLocation:
-        """The chosen passage. The subject stands for the whole letter."""
+        """The chosen passage. The subject's location means the whole letter."""
         section_id, _dot, block_id = (self.part.data or "").partition(".")
         return section_id, block_id
 

@@ -28,7 +28,7 @@ from portal.web.jinja.filters import get_user_timezone
 
 DEFAULT_ROUND_DURATION: Final = timedelta(weeks=2)
 """The default length of a round."""
-_MIN_CARRIED_DURATION: Final = timedelta(days=2)
+_MIN_TIME_TO_DEADLINE: Final = timedelta(days=2)
 """How far ahead an earlier deadline must be to be offered again."""
 DEFAULT_SUPPLEMENT_RULE: Final = {"kind": "count", "at_least": 1}
 """The default rule for a supplement: one approval is enough."""
@@ -107,7 +107,7 @@ class RoundTermsForm(Form):
             visibility=terms.visibility.value,
             officers_needed=terms.officers_needed,
         )
-        if terms.deadline >= now + _MIN_CARRIED_DURATION:
+        if terms.deadline >= now + _MIN_TIME_TO_DEADLINE:
             self._fill(deadline=terms.deadline.astimezone(get_user_timezone()))
         else:
             self.dropped_deadline = terms.deadline
@@ -180,7 +180,10 @@ class RoundForm(RoundTermsForm):
 
 @dataclass
 class RuleEditorState:
-    """The rule editor's state: the conditions as entered, their errors, and the parsed rule if valid."""
+    """The rule editor's state: the conditions as entered, their errors, and the parsed rule if valid.
+
+    ``wrong`` holds the errors by editor field. ``complete`` is False if the form's other fields are invalid.
+    """
 
     tree: builder.RuleNode
     rule: dict[str, Any] | None = None
@@ -201,12 +204,12 @@ def read_rule_editor(
     default_tree = builder.condition_to_tree(form.earlier_condition or default)
     editor = RuleEditorState(tree if tree and tree.is_group else default_tree)
     editor.complete = request.method == "GET" or form.validate()
-    start, do = request.form.get("start", ""), request.form.get("do", "")
-    if start in PRESET_LABELS:
-        editor.tree = builder.build_preset_tree(start, categories)
-    elif do:
-        kind = request.form.get(f"{do.partition(' ')[2]}.new", "")
-        editor.tree = builder.edit_rule_tree(editor.tree, do, kind, next(iter(categories), ""))
+    preset, action = request.form.get("start", ""), request.form.get("do", "")
+    if preset in PRESET_LABELS:
+        editor.tree = builder.build_preset_tree(preset, categories)
+    elif action:
+        kind = request.form.get(f"{action.partition(' ')[2]}.new", "")
+        editor.tree = builder.edit_rule_tree(editor.tree, action, kind, next(iter(categories), ""))
     try:
         editor.tree = form.take_json() or editor.tree
     except ValidationError as error:
@@ -221,7 +224,7 @@ def read_rule_editor(
             editor.tree, form.abstentions.data or "against", form.reservations.data or "count"
         )
     except ValidationError as error:
-        if not do:
+        if not action:
             editor.wrong, editor.problems = builder.map_rule_errors(error.problems)
     return editor
 

@@ -1,4 +1,4 @@
-"""Invite the signers who cannot do without an account, so that no setting strands them."""
+"""Invite the signers who need an account, so that no setting prevents them from signing."""
 
 from __future__ import annotations
 
@@ -51,13 +51,13 @@ def invite_as_needed(
     """
     is_strict = stage.assurance is Assurance.strict
     signing_in = links.list_needing_sign_in(session, rows, stage)
-    alone = _list_without_preparer(session, rows) if act.is_staff and stage.round else ()
+    without_preparer = _list_without_preparer(session, rows) if act.is_staff and stage.round else ()
     for row in rows:
         invitee = _to_invitee(row)
         if is_strict:
             role = Role.contributor if row.for_works else Role.signatory
             row.invitation_id = signers.invite_unless_seated(session, act, invitee, role, about=about)
-        if row.member_id in alone and not row.for_works:
+        if row.member_id in without_preparer and not row.for_works:
             row.invitation_id = signers.invite_manager(session, act, invitee, about=about)
         elif not is_strict and row.id in signing_in and not signers.has_account(session, row.email):
             if not act.is_staff:

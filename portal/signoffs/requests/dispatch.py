@@ -32,12 +32,12 @@ from portal.signoffs.requests.stage import Stage, awaits_answer
 MAX_MESSAGE: Final = 2_000
 """Maximum length of a personal message, in characters."""
 _SENDING_COLUMNS: Final = "letter_id round_id language message comments_due sent_at sent_by sent_by_staff"
-"""What changes when the same person is asked again."""
+"""The columns that are updated when a request is sent to the same person again."""
 
 
 @dataclass(frozen=True)
 class Mailing:
-    """What the requests that are sent together have in common. *about* binds a step-up for invitations."""
+    """Settings shared by a batch of requests. ``about`` is the step-up binding for invitations."""
 
     stage: Stage
     message: str = ""
@@ -63,14 +63,14 @@ def send_requests(
 ) -> None:
     """Ask one signer per member. A member's current signer keeps the request; anyone else replaces them."""
     stage = mailing.stage
-    earlier = defaultdict(list)
+    existing = defaultdict(list)
     for current in lock_current(session, stage.letter_id, [invitee.member_id for invitee in invitees]):
-        earlier[current.member_id].append(current)
+        existing[current.member_id].append(current)
     by_purpose = defaultdict(list)
     for row in _build_requests(session, act, invitees, mailing):
-        old = next((old for old in reversed(earlier[row.member_id]) if not old.for_works), None)
+        old = next((old for old in reversed(existing[row.member_id]) if not old.for_works), None)
         if old is None or not _can_continue(old, row):
-            _revoke_replaced(session, act, earlier[row.member_id], row)
+            _revoke_replaced(session, act, existing[row.member_id], row)
             by_purpose[Purpose.ask].append(row)
         elif not _is_same_comment_request(old, row):
             by_purpose[compare_stages(session, old, stage)].append(old)
@@ -107,9 +107,9 @@ def _is_same_comment_request(old: SignatureRequest, row: SignatureRequest) -> bo
 
 
 def compare_stages(session: Session, old: SignatureRequest, stage: Stage) -> Purpose:
-    """Return how to ask someone again, given the text that they were last asked about."""
-    asked_id = session.get_one(Round, old.round_id).revision_id if old.round_id else old.draft_id
-    if asked_id == stage.revision_id:
+    """Return the purpose of a repeated request, depending on whether the text changed since *old*."""
+    last_revision_id = session.get_one(Round, old.round_id).revision_id if old.round_id else old.draft_id
+    if last_revision_id == stage.revision_id:
         return Purpose.ask
     return Purpose.sign_again if stage.round and old.round_id else Purpose.revised
 
@@ -119,10 +119,10 @@ def replace_request(
 ) -> SignatureRequest:
     """Send a new request in place of the member's current one, even to the same person."""
     (row,) = _build_requests(session, act, [invitee], mailing)
-    earlier = lock_current(session, mailing.stage.letter_id, [row.member_id])
+    existing = lock_current(session, mailing.stage.letter_id, [row.member_id])
     if mailing.stage.round is None:
-        row.comments_due = next((old.comments_due for old in earlier if not old.for_works), None)
-    _revoke_replaced(session, act, earlier, row)
+        row.comments_due = next((old.comments_due for old in existing if not old.for_works), None)
+    _revoke_replaced(session, act, existing, row)
     accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
     _store(session, act, [row])
     email_requests(session, act, [row], mailing.stage, choose_purpose(session, act, row, mailing.stage))
@@ -131,8 +131,8 @@ def replace_request(
 
 def reissue_request(session: Session, act: Actor, old: SignatureRequest, stage: Stage) -> SignatureRequest:
     """Replace a signer's request with a copy, which ends its links, codes and sessions. Sends no email."""
-    copied = "member_id name email email_key language message title declared_at comments_due invitation_id"
-    row = _new_request(act, stage, for_works=False, **{name: getattr(old, name) for name in copied.split()})
+    columns = "member_id name email email_key language message title declared_at comments_due invitation_id"
+    row = _new_request(act, stage, for_works=False, **{name: getattr(old, name) for name in columns.split()})
     row.draft_id = row.draft_id or old.draft_id
     old.invitation_id = None  # The invitation moves to the new request instead of being revoked.
     _revoke_replaced(session, act, lock_current(session, stage.letter_id, [row.member_id]), row)
@@ -142,9 +142,9 @@ def reissue_request(session: Session, act: Actor, old: SignatureRequest, stage: 
 
 
 def choose_purpose(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> Purpose:
-    """Return whether a single email should ask for something, or only bring a link."""
-    is_wanted = stage.is_open(act.at) if row.for_works else awaits_answer(session, act, row, stage)
-    return Purpose.ask if is_wanted else Purpose.link
+    """Return whether a single email should request an action or only deliver a link."""
+    needs_action = stage.is_open(act.at) if row.for_works else awaits_answer(session, act, row, stage)
+    return Purpose.ask if needs_action else Purpose.link
 
 
 def email_requests(
@@ -165,12 +165,12 @@ def revoke(session: Session, act: Actor, row: SignatureRequest) -> None:
 
 
 def _revoke_replaced(
-    session: Session, act: Actor, earlier: Sequence[SignatureRequest], row: SignatureRequest
+    session: Session, act: Actor, existing: Sequence[SignatureRequest], row: SignatureRequest
 ) -> None:
     """Revoke the requests that *row* replaces. A change of signer also ends what the old one delegated."""
-    replaced = [old for old in earlier if old.for_works == row.for_works]
+    replaced = [old for old in existing if old.for_works == row.for_works]
     is_new_signer = not row.for_works and not all(is_same_person(old, row) for old in replaced)
-    for old in earlier if is_new_signer else replaced:
+    for old in existing if is_new_signer else replaced:
         revoke(session, act, old)
 
 

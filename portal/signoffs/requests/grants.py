@@ -1,7 +1,7 @@
 """The role that a request grants at Standard assurance, and the evidence of its authority.
 
 A requested signer gets no seat. The role comes from the request and is checked on every use, so it ends with
-the request and cannot outgrow it.
+the request and never exceeds its scope.
 """
 
 from __future__ import annotations

@@ -45,7 +45,7 @@ class Purpose(Enum):
     sign_again = auto()
     """Like ``revised``, for someone who was asked to sign the earlier text."""
     link = auto()
-    """Nothing is asked: the company has answered, or the vote is over."""
+    """Only deliver a link: the company has answered, or the vote is over."""
 
 
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:
@@ -111,8 +111,8 @@ def load_request(
 
 def list_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], stage: Stage) -> set[str]:
     """Return the ids of the requests for which an emailed code would bypass a stronger way of signing in."""
-    must_all = stage.assurance is Assurance.strict or needs_second_factor(session, stage)
-    return {row.id for row in rows if must_all or _has_stronger_sign_in(session, row)}
+    all_must_sign_in = stage.assurance is Assurance.strict or needs_second_factor(session, stage)
+    return {row.id for row in rows if all_must_sign_in or _has_stronger_sign_in(session, row)}
 
 
 def needs_second_factor(session: Session, stage: Stage) -> bool:
@@ -277,7 +277,7 @@ def cancel_unsent_links(session: Session, act: Actor, request_id: str) -> None:
 
 
 def get_sending_progress(session: Session, round_id: str) -> outbox.SendingProgress:
-    """Count the emails that made the round's current requests. The caller must check permissions."""
+    """Count the emails that sent the round's current requests. The caller must check permissions."""
     first_link = sa.select(SignatureLink.id).where(SignatureLink.request_id == SignatureRequest.id)
     first_link = first_link.order_by(SignatureLink.id).limit(1)
     link_id = sa.func.coalesce(SignatureRequest.link_id, first_link.scalar_subquery())

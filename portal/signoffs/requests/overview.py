@@ -63,24 +63,24 @@ def get_signer(
 def describe_address_uses(
     session: Session, act: Actor, *, letter_id: str, member_id: str, email: str
 ) -> list[LazyMessage]:
-    """Return a sentence for each other company that *email* signs this letter for, or is the contact of."""
+    """Return a message for each other company that *email* signs this letter for, or is the contact of."""
     require_permission(act, Permission.round_remind)
     key, requests_by_member = address_key(email), list_letter_requests(session, act, letter_id=letter_id)
-    sentences = []
+    messages = []
     for member in members.list_members(session, act):
         if member.id == member_id:
             continue
         values = {"email": email, "company": LocalizedName("—", names=member.names)}
         if member.id in requests_by_member and address_key(requests_by_member[member.id].email) == key:
-            sentences.append(msg("%(email)s is also the signer for %(company)s.", **values))
+            messages.append(msg("%(email)s is also the signer for %(company)s.", **values))
         elif address_key(member.contact_email) == key:
-            sentences.append(msg("%(email)s is the contact address of %(company)s.", **values))
-    return sentences[:_MAX_ADDRESS_USES]
+            messages.append(msg("%(email)s is the contact address of %(company)s.", **values))
+    return messages[:_MAX_ADDRESS_USES]
 
 
 @db.prepared_query
 def query_signers(letter_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
-    """Select the members' current signers, oldest first, each with the latest email that brought a link.
+    """Select the members' current signers, oldest first, each with the latest email that contained a link.
 
     That is a request, a reminder or a plain link. The caller must check permissions.
     """
@@ -103,8 +103,8 @@ def query_signers(letter_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
 
 def select_locked_or_addressed(letter_id: str, addresses: sa.Select[str]) -> sa.Select[str]:
     """Select the ids of the members whose signer is locked out, or has one of these lower-case addresses."""
-    is_wanted = sa.or_(_IS_LOCKED, sa.func.lower(SignatureRequest.email).in_(addresses))
-    return sa.select(SignatureRequest.member_id).where(_is_current_signer(letter_id), is_wanted)
+    matches = sa.or_(_IS_LOCKED, sa.func.lower(SignatureRequest.email).in_(addresses))
+    return sa.select(SignatureRequest.member_id).where(_is_current_signer(letter_id), matches)
 
 
 def _is_current_signer(letter_id: str) -> sa.ColumnElement[bool]:

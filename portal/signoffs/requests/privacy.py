@@ -49,9 +49,10 @@ def list_requested_people(
 
 
 def erase_signer(session: Session, act: Actor, *, emails: Collection[str], name: str, instead: str) -> None:
-    """Revoke the requests to these addresses, and replace name and address with *name* and *instead*.
+    """Revoke the requests to these addresses, and replace the name and email address with placeholders.
 
-    A sign-off keeps its own copy as evidence. The caller must check permissions.
+    *name* and *instead* are the placeholders. A sign-off keeps its own copy as evidence. The caller must
+    check permissions.
     """
     query = sa.select(SignatureRequest).where(SignatureRequest.email_key.in_(map(address_key, emails)))
     for row in session.scalars(query.with_for_update()):

@@ -28,14 +28,14 @@ def list_round_recipients(
 
     A requested signer counts as a signatory, and has the request's id in place of a seat's.
     """
-    wanted = set(member_ids)
+    unique_ids = set(member_ids)
     if roles and Role.signatory not in roles:
         signers: Sequence[Any] = ()
-    elif len(wanted) == 1:
-        signers = _select_member_signers(session, round_id, *wanted)
+    elif len(unique_ids) == 1:
+        signers = _select_member_signers(session, round_id, *unique_ids)
     else:
         signers = _select_round_signers(session, round_id)
-    may_have_seats = wanted - {row.member_id for row in signers if row.kind == SUPPORTER_KIND}
+    may_have_seats = unique_ids - {row.member_id for row in signers if row.kind == SUPPORTER_KIND}
     recipients = {
         member_id: tuple(
             members.Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
@@ -44,10 +44,10 @@ def list_round_recipients(
         for member_id, seats in members.get_active_seats_by_member(session, may_have_seats, *roles).items()
     }
     for row in signers:
-        known = recipients.get(row.member_id, ())
-        if row.member_id in wanted and all(address_key(other.email) != row.email_key for other in known):
+        users = recipients.get(row.member_id, ())
+        if row.member_id in unique_ids and all(address_key(user.email) != row.email_key for user in users):
             recipients[row.member_id] = (
-                *known,
+                *users,
                 RequestedSigner(row.id, row.email, row.language, row.name, row.names),
             )
     return recipients

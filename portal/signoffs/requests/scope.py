@@ -32,9 +32,9 @@ _RECORD_ENDPOINTS: Final[Mapping[str, str]] = {
     "shell": "switch",
     "identity": "sign_out",
 }
-"""The company's own answer and the letter that came of it, which stay at the level of their round."""
+"""Endpoints for the company's own answer and the issued letter. The round's assurance level applies."""
 
-_ENDPOINTS: Final[Mapping[str, str]] = {
+_CAMPAIGN_ENDPOINTS: Final[Mapping[str, str]] = {
     "signoffs": "upload_works confirm_works request_works delegate comment",
     "works": (
         "show template files export own_work submitted_work own_changes upload paste preview read_again "
@@ -53,7 +53,7 @@ _ENDPOINTS: Final[Mapping[str, str]] = {
     "desk": "campaign letter",
     "errands": "show file seen stop",
 }
-"""Work that the campaign's letters share, and that therefore follows the campaign's current level."""
+"""Endpoints for data that a campaign's letters share. The campaign's current assurance level applies."""
 
 
 def _expand(endpoints: Mapping[str, str]) -> frozenset[str]:
@@ -67,7 +67,7 @@ _SUPPORTER_ENDPOINTS: Final = _expand(_RECORD_ENDPOINTS) - {
     "letters.show",
     "letters.signer_preview",
 } | {"members.logo_image"}
-_SHARED_ENDPOINTS: Final = _expand(_ENDPOINTS)
+_SHARED_ENDPOINTS: Final = _expand(_CAMPAIGN_ENDPOINTS)
 ALLOWED_ENDPOINTS: Final = _expand(_RECORD_ENDPOINTS) | _SHARED_ENDPOINTS
 
 _PARENTS: Final[Mapping[str, tuple[str, str]]] = {
@@ -89,16 +89,16 @@ _CHECKED_BY_THE_VIEW: Final = frozenset({"section_id", "block_id", "member_id", 
 """Ids that are looked up within the URL's revision or campaign, or within the actor's own data."""
 
 
-def _find_owner(session: Session, wanted: str, name: str, value: str) -> str | None:
-    """Follow the URL argument *name* up to the id called *wanted*. Return None if it does not lead there."""
-    if name == wanted:
+def _find_owner(session: Session, id_name: str, name: str, value: str) -> str | None:
+    """Follow the URL argument *name* up to the id called *id_name*. Return None if it does not lead there."""
+    if name == id_name:
         return value
     if name not in _PARENTS:
         return None
     table_name, parent = _PARENTS[name]
     table = Base.metadata.tables[table_name]
     parent_id = session.scalar(sa.select(table.c[parent]).where(table.c.id == value))
-    return None if parent_id is None else _find_owner(session, wanted, parent, parent_id)
+    return None if parent_id is None else _find_owner(session, id_name, parent, parent_id)
 
 
 def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments: Mapping[str, Any]) -> bool:
@@ -121,21 +121,21 @@ def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments:
 
 
 def _is_campaign_standard(session: Session, grant: RequestGrant) -> bool:
-    """Return True if the campaign is at Standard, or has been raised during a vote that still runs at it."""
+    """Return True if the campaign is at Standard, or was raised while this Standard round is still open."""
     if get_campaign_assurance(session, grant.campaign_id) is Assurance.standard:
         return True
     letter = Base.metadata.tables["letter"]
     letter_ids = sa.select(letter.c.id).where(letter.c.campaign_id == grant.campaign_id)
-    running = session.scalars(
+    open_rounds = session.scalars(
         sa.select(Round).where(Round.letter_id.in_(letter_ids), Round.state == RoundState.open)
     ).all()
-    return any(row.id == grant.round_id for row in running) and all(
-        get_assurance(row.frame) is Assurance.standard for row in running
+    return any(row.id == grant.round_id for row in open_rounds) and all(
+        get_assurance(row.frame) is Assurance.standard for row in open_rounds
     )
 
 
 def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assurance:
-    """Return the level of the URL's link or round, else of its campaign, else of the association."""
+    """Return the assurance level of the URL's link or round, else its campaign, else the association."""
     if request_id := "token" in arguments and links.find_request_id(session, arguments["token"]):
         return get_request_stage(session, session.get_one(SignatureRequest, request_id)).assurance
     round_id = _find_in_url(session, "round_id", arguments)
@@ -149,12 +149,12 @@ def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assuran
 
 
 def find_member_and_letter(session: Session, arguments: Mapping[str, Any]) -> tuple[str | None, str | None]:
-    """Return the ids of the member and the letter that a URL is about, as far as it says."""
+    """Return the ids of the member and the letter that a URL refers to, each None if it does not."""
     signoff = session.get(Signoff, arguments["signoff_id"]) if "signoff_id" in arguments else None
     member_id = signoff.member_id if signoff else arguments.get("member_id")
     return member_id, _find_in_url(session, "letter_id", arguments)
 
 
-def _find_in_url(session: Session, wanted: str, arguments: Mapping[str, Any]) -> str | None:
-    owners = (_find_owner(session, wanted, name, value) for name, value in arguments.items())
+def _find_in_url(session: Session, id_name: str, arguments: Mapping[str, Any]) -> str | None:
+    owners = (_find_owner(session, id_name, name, value) for name, value in arguments.items())
     return next(filter(None, owners), None)

@@ -131,7 +131,7 @@ def request_comments(
 ) -> None:
     """Like `request_signatures`, for comments on the latest revision by members invited to its campaign.
 
-    A person who has already had this very request is not emailed again.
+    A person who has already received the same request is not emailed again.
     """
     require_permission(act, Permission.round_remind)
     stage = build_draft_stage(session, drafting.lock_letter(session, letter_id))
@@ -167,7 +167,7 @@ def resend_request(
 ) -> SignatureRequestView:
     """Send the member's signer a new link, at any stage. The old links, codes and code sessions stop working.
 
-    This also unlocks the request, and invites a signer who has come to need an account.
+    This also unlocks the request, and invites a signer who now needs an account.
     """
     old, stage = _lock_current(session, act, round_id, letter_id, member_id)
     row = dispatch.reissue_request(session, act, old, stage)
@@ -176,7 +176,7 @@ def resend_request(
 
 
 def remind_request(session: Session, act: Actor, *, round_id: str, member_id: str) -> SignatureRequestView:
-    """Remind the member's signer, with a link of its own. Earlier links keep working."""
+    """Remind the member's signer, with a new link. Earlier links keep working."""
     row, stage = _lock_current(session, act, round_id, None, member_id)
     _require_open(stage, act)
     accounts.invite_if_stranded(session, act, row, stage)
@@ -355,16 +355,16 @@ class Renewal:
 
 
 def get_renewal(session: Session, _act: Actor, *, token: str) -> Renewal:
-    """Return the offer of a new link. Raises `NotFound` if it is unknown or its holder has been replaced."""
+    """Return where a new link would go. Raises `NotFound` for an unknown token or a replaced signer."""
     row = _get_current_request(session, token)
     return Renewal(links.mask_email(row.email), row.language)
 
 
 def renew_link(session: Session, act: Actor, *, token: str) -> None:
-    """Email a new link to the person that *token* was sent to. The old link does not come back to life.
+    """Email a new link to the person that *token* was sent to. The old link is not reactivated.
 
-    A signer whom staff chose, and who has come to need an account, is invited. Needs no permission. Raises
-    `NotFound` if there is no offer, and `RateLimitExceeded`.
+    A signer whom staff chose, and who now needs an account, is invited. Needs no permission. Raises
+    `NotFound` as `get_renewal` does, and `RateLimitExceeded`.
     """
     row = _get_current_request(session, token)
     stage = lock_stage(session, get_letter_id(session, row), row.member_id)

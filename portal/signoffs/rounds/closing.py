@@ -179,8 +179,8 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
     verdict = tally.get_verdict(session, row.id, act.at)
     if not verdict.reached:  # Editing a works list does not take the round's lock.
         raise Conflict(msg("A works list changed while signing was being closed. Try again."))
-    counted = verdict.tally.as_json()
-    log.append(session, act, "signoffs:round:carried", row.id, {"tally": counted})
+    counts = verdict.tally.as_json()
+    log.append(session, act, "signoffs:round:carried", row.id, {"tally": counts})
     emails.notify_members(
         session,
         act,
@@ -195,7 +195,7 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
         template="signoffs/countersign",
         round_=view,
         roles=(Role.officer,),
-        context={"tally": counted},
+        context={"tally": counts},
     )
     return view
 
@@ -271,10 +271,10 @@ def list_due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
 
 def close_due_rounds(act: Actor) -> int:
     """Close each due round in its own transaction and return how many were due. Run by the worker."""
-    due = db.read(list_due_rounds, act)
-    for round_id in due:
+    round_ids = db.read(list_due_rounds, act)
+    for round_id in round_ids:
         db.run(close_round_if_due, act, round_id)
-    return len(due)
+    return len(round_ids)
 
 
 # --- Countersigning and issuance ---
@@ -369,7 +369,7 @@ def release_cancelled_round(
 ) -> None:
     """Return the letter to drafting because its number was cancelled, and notify staff and members.
 
-    The round's approvals and countersignatures are spent. The caller checks access and logs the action.
+    Its approvals and countersignatures cannot be reused. The caller checks access and logs the action.
     """
     campaigns.lock_campaign(session, build_round_view(session, get_round_row(session, round_id)).campaign_id)
     row = db.lock_row(session, Round, round_id)

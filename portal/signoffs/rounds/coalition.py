@@ -43,7 +43,7 @@ class CoalitionWork:
 
 @dataclass(frozen=True)
 class ResolvedCoalition:
-    """The brief's ``coalition`` resolved against the roll, and the names and titles that were not found."""
+    """The brief's ``coalition`` resolved against the roll (``wanted``), and what was not found in it."""
 
     wanted: Mapping[str, Any]
     unknown: tuple[str, ...]
@@ -116,7 +116,7 @@ def compute_coalition(
     *,
     wording: int = 1,
 ) -> dict[str, Any]:
-    """Return the coalition paragraph's data as JSON.
+    """Return the coalition paragraph's data as JSON. *wanted* is from `resolve_coalition`.
 
     - ``total``: the number of approving members, or None if it is hidden.
     - ``named``: how many of them are named.
@@ -124,15 +124,15 @@ def compute_coalition(
     - ``flagships``: names and works, in the order of *named*, which is the letter's order.
     - ``wording``: the version of the wording, unless it is the first.
     """
-    chosen = {
+    featured = {
         flagship["member"]: [fold_text(work["title"]) for work in flagship["works"]]
         for flagship in wanted["flagships"]
     }
-    owned: dict[str, list[CoalitionWork]] = {member: [] for member in chosen}
+    owned: dict[str, list[CoalitionWork]] = {member: [] for member in featured}
     for work in works:
         for owner in owned.keys() & set(work.owners):
             owned[owner].append(work)
-    listed = {member: _index_by_title(member_works) for member, member_works in owned.items()}
+    by_title = {member: _index_by_title(member_works) for member, member_works in owned.items()}
     categories = (
         [words[backer.category] for backer in named if backer.category in words]
         if wanted["categories"]
@@ -147,13 +147,13 @@ def compute_coalition(
             {
                 "names": dict(backer.names),
                 "works": [
-                    _serialize_work(listed[backer.member_id][title])
-                    for title in chosen[backer.member_id]
-                    if title in listed[backer.member_id]
+                    _serialize_work(by_title[backer.member_id][title])
+                    for title in featured[backer.member_id]
+                    if title in by_title[backer.member_id]
                 ],
             }
             for backer in named
-            if backer.member_id in chosen
+            if backer.member_id in featured
         ],
     }
 
@@ -167,10 +167,10 @@ _SECTORS: Final = {"broadcast": "broadcasting", "characters": "character licensi
 
 def render_coalition_paragraph(coalition: Mapping[str, Any], language: str) -> str:
     """Render the result of `compute_coalition` as a paragraph in Japanese or English."""
-    is_first = "wording" not in coalition
+    is_v1 = "wording" not in coalition
     if language == "ja":
-        return "".join(_render_japanese(coalition) if is_first else _describe_in_japanese(coalition))
-    return " ".join((_render_english if is_first else _describe_in_english)(coalition, language))
+        return "".join(_render_japanese(coalition) if is_v1 else _describe_in_japanese(coalition))
+    return " ".join((_render_english if is_v1 else _describe_in_english)(coalition, language))
 
 
 def _describe_in_english(coalition: Mapping[str, Any], language: str) -> Iterator[str]:
@@ -199,7 +199,7 @@ def _describe_in_english(coalition: Mapping[str, Any], language: str) -> Iterato
 
 
 def _describe_in_japanese(coalition: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the same in Japanese. 「者」 counts companies and associations alike."""
+    """Like `_describe_in_english`, in Japanese. 「者」 counts companies and associations alike."""
     total, named, flagships = coalition["total"], coalition["named"], coalition["flagships"]
     examples = _join_japanese([_format_japanese_flagship(item, "の権利者") for item in flagships], "及び")
     if not total:
@@ -212,18 +212,19 @@ def _describe_in_japanese(coalition: Mapping[str, Any]) -> Iterator[str]:
         yield f"賛同会員は、{f'{examples}を含む' if flagships else ''}{total:,}者です。"
     industries = [_pick_language(category, "ja") for category in coalition["categories"]]
     if industries:
-        whose = "その" if named == total else "末尾に名称を掲げる賛同会員の"
-        yield f"{whose}事業分野は、{_join_japanese(industries, '及び')}です。"
+        subject = "その" if named == total else "末尾に名称を掲げる賛同会員の"
+        yield f"{subject}事業分野は、{_join_japanese(industries, '及び')}です。"
 
 
 def _render_english(coalition: Mapping[str, Any], language: str) -> list[str]:
+    """Return the sentences in wording version 1."""
     total, named, flagships = coalition["total"], coalition["named"], coalition["flagships"]
     subject = "one member" if total == 1 else f"{total:,} members" if total else "members"
-    among = _join_english([_format_english_flagship(flagship, language) for flagship in flagships])
-    among = f", {'' if len(flagships) == total else 'among them '}{among}" if flagships else ""
+    examples = _join_english([_format_english_flagship(flagship, language) for flagship in flagships])
+    examples = f", {'' if len(flagships) == total else 'among them '}{examples}" if flagships else ""
     # Avoid a double period after a name such as "…, Inc."
     sentences = [
-        f"This letter has been approved by {subject} of the association{among}".removesuffix(".") + "."
+        f"This letter has been approved by {subject} of the association{examples}".removesuffix(".") + "."
     ]
     industries = _join_english([_pick_language(category, language) for category in coalition["categories"]])
     if industries and named == total:
@@ -249,18 +250,19 @@ def _join_english(items: Sequence[str]) -> str:
 
 
 def _render_japanese(coalition: Mapping[str, Any]) -> list[str]:
+    """Return the sentences in wording version 1."""
     total, named, flagships = coalition["total"], coalition["named"], coalition["flagships"]
-    among = _join_japanese([_format_japanese_flagship(flagship) for flagship in flagships])
+    examples = _join_japanese([_format_japanese_flagship(flagship) for flagship in flagships])
     if flagships and len(flagships) == total:
-        sentences = [f"本書を承認した会員は、{among}です。"]
+        sentences = [f"本書を承認した会員は、{examples}です。"]
     elif total:
-        sentences = [f"本書は、{f'{among}を含む' if flagships else ''}{total:,}会員が承認しました。"]
+        sentences = [f"本書は、{f'{examples}を含む' if flagships else ''}{total:,}会員が承認しました。"]
     else:
-        sentences = [f"本書は、{f'{among}を含む' if flagships else ''}会員の承認を得たものです。"]
-    fields_ = _join_japanese([_pick_language(category, "ja") for category in coalition["categories"]])
-    if fields_:
-        whose = "会員" if named == total else "本書に名称を掲げる会員"
-        sentences.append(f"{whose}の事業分野は、{fields_}です。")
+        sentences = [f"本書は、{f'{examples}を含む' if flagships else ''}会員の承認を得たものです。"]
+    industries = _join_japanese([_pick_language(category, "ja") for category in coalition["categories"]])
+    if industries:
+        subject = "会員" if named == total else "本書に名称を掲げる会員"
+        sentences.append(f"{subject}の事業分野は、{industries}です。")
     return sentences
 
 

@@ -67,7 +67,7 @@ def resolve_letter_coalition(
         return None
     roll = {line.member_id: line for line in lines}
 
-    def listed(member_id: str) -> Iterator[coalition.CoalitionWork]:
+    def list_works(member_id: str) -> Iterator[coalition.CoalitionWork]:
         submission = roll[member_id].submission_id
         for row in works.load_submission_rows(session, submission) if submission else ():
             titles = {"ja": row.title_ja, "en": row.title_en}
@@ -75,7 +75,9 @@ def resolve_letter_coalition(
                 (member_id,), row.title, {language: title for language, title in titles.items() if title}
             )
 
-    return coalition.resolve_coalition(config, {member: line.names for member, line in roll.items()}, listed)
+    return coalition.resolve_coalition(
+        config, {member: line.names for member, line in roll.items()}, list_works
+    )
 
 
 def build_frame(
@@ -93,17 +95,19 @@ def build_frame(
     """
     is_standard = get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
     assurance = {"assurance": Assurance.standard.value} if is_standard else {}
-    if first := letter.supplements:
-        original = session.get_one(Round, first.round_id).frame
-        same = {key: original[key] for key in original if key not in {"coalition", "assurance", "issuers"}}
-        return {**same, **assurance, "supplements": {"reference": first.reference, "date": first.date}}
+    if parent := letter.supplements:
+        original = session.get_one(Round, parent.round_id).frame
+        copied = {key: original[key] for key in original if key not in {"coalition", "assurance", "issuers"}}
+        return {**copied, **assurance, "supplements": {"reference": parent.reference, "date": parent.date}}
     lines = tuple(lines)
     resolved = resolve_letter_coalition(session, letter, lines)
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
     issuer_ids = {(aliases or {}).get(key, key) for key in campaign.issuers}
-    marked = names.sort_members([line for line in lines if line.member_id in issuer_ids], campaign.order_rule)
-    issuers = [{"member": line.member_id, "names": dict(line.names)} for line in marked]
-    cited = campaign.letter_options.cites_list and describe_current_list(session, campaign)
+    issuer_lines = names.sort_members(
+        [line for line in lines if line.member_id in issuer_ids], campaign.order_rule
+    )
+    issuers = [{"member": line.member_id, "names": dict(line.names)} for line in issuer_lines]
+    cited_list = campaign.letter_options.cites_list and describe_current_list(session, campaign)
     return {
         "format": FORMAT,
         "layout": layouts.CURRENT,
@@ -115,7 +119,7 @@ def build_frame(
         **{key: letter.brief[key] for key in ("paper", "translation") if letter.brief.get(key)},
         **build_option_keys(campaign.letter_options, letter.brief),
         **({"issuers": issuers} if issuers else {}),
-        **({"published_list": cited} if cited else {}),
+        **({"published_list": cited_list} if cited_list else {}),
         "order": str(campaign.order_rule),
         "exhibits": [
             _describe_exhibit(exhibit) for exhibit in evidence.load_exhibits(session, letter.campaign_id)

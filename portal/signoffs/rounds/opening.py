@@ -259,34 +259,34 @@ def find_roll_obstacles(
 ) -> dict[str, LazyMessage]:
     """Return the reason, by member id, for each of these members that cannot be on the letter's roll."""
     participants = campaigns.list_participants(session, letter.campaign_id)
-    left = {participant.member_id for participant in participants if participant.state == "left"}
-    signed = set(letter.supplements.signed if letter.supplements else ())
+    departed_ids = {participant.member_id for participant in participants if participant.state == "left"}
+    signed_ids = set(letter.supplements.signed if letter.supplements else ())
     obstacles = {}
     for member in members.load_members(session, member_ids).values():
         name = LocalizedName("—", names=member.names)
         if member.left_at is not None:
             obstacles[member.id] = msg("%(company)s is no longer a member.", company=name)
-        elif member.id in left:
+        elif member.id in departed_ids:
             obstacles[member.id] = msg("%(company)s is no longer taking part in this letter.", company=name)
-        elif member.id in signed:
+        elif member.id in signed_ids:
             obstacles[member.id] = msg("%(company)s has already signed this letter.", company=name)
     return obstacles
 
 
-def _require_preview_current(seen: OpeningDigests, now: OpeningDigests) -> None:
+def _require_preview_current(displayed: OpeningDigests, current: OpeningDigests) -> None:
     """Raise `StaleDataError` if anything has changed since the preview (invariant 2, applied to staff)."""
-    for name, digest in vars(now).items():
-        if getattr(seen, name) != digest:
+    for name, digest in vars(current).items():
+        if getattr(displayed, name) != digest:
             raise StaleDataError(STALE_PREVIEW_MESSAGES[name])
 
 
-def _build_log_payload(view: RoundView, roll: int) -> dict[str, Any]:
+def _build_log_payload(view: RoundView, roll_size: int) -> dict[str, Any]:
     return {
         "letter": view.letter_id,
         "revision": view.revision_digest,
         "rule": view.rule_digest,
         "roll": view.roll_digest,
-        "members": roll,
+        "members": roll_size,
         "consents": view.consent_digest,
         "frame": view.frame_digest,
     }
@@ -324,5 +324,5 @@ def _list_signed_supporters(session: Session, letter_id: str) -> list[str]:
     """Return the ids of the supporters whose last answer to the letter, in any round, is a signature."""
     query = sa.select(Signoff.member_id, Signoff.decision).join(Round, Round.id == Signoff.round_id)
     query = query.where(Round.letter_id == letter_id, is_supporter_id(Signoff.member_id))
-    last = dict(session.execute(query.order_by(Round.number, Signoff.sequence)).all())
-    return [member_id for member_id, decision in last.items() if decision is Decision.approve]
+    decisions = dict(session.execute(query.order_by(Round.number, Signoff.sequence)).all())
+    return [member_id for member_id, decision in decisions.items() if decision is Decision.approve]

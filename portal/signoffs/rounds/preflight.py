@@ -42,7 +42,7 @@ def configure_preflight(preflight: Preflight | None) -> None:
 
 
 def check_planned_letter(session: Session, act: Actor, planned: PlannedLetter) -> tuple[CheckResult, ...]:
-    """Return the warnings and obstacles that issuing the letter would meet."""
+    """Return the warnings and obstacles that issuing the letter would report."""
     return _preflight(session, act, planned) if _preflight else ()
 
 

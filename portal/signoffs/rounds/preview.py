@@ -107,7 +107,10 @@ class EarlierApproval:
 
 @dataclass(frozen=True)
 class RoundPreview:
-    """The preview of a round. ``rule`` names members by id; ``zones`` lists member names by time zone."""
+    """The preview of a round. ``rule`` names members by id; ``zones`` lists member names by time zone.
+
+    ``items`` are the readiness checks, ``sentence`` describes the rule, and ``seen`` is for `open_round`.
+    """
 
     items: tuple[CheckResult, ...]
     rule: Mapping[str, Any]
@@ -147,18 +150,18 @@ def preview_round(
     require_permission(act, Permission.round_open)
     letter = drafting.get_letter(session, act, letter_id=letter_id)
     lines = build_roll(session, letter, include_invited=include_invited)
-    bound = parse_rule_for_roll(rule, lines)
+    parsed = parse_rule_for_roll(rule, lines)
     letter_frame = frame.build_frame(session, act, letter, lines)
     facts = collect_readiness_facts(
-        session, act, letter, lines, bound, terms.deadline, officers_needed=terms.officers_needed, seal=seal
+        session, act, letter, lines, parsed, terms.deadline, officers_needed=terms.officers_needed, seal=seal
     )
     return RoundPreview(
         items=(
             *readiness.check_round_readiness(facts),
-            *preflight.check_latest_revision(session, act, letter, lines, bound, letter_frame),
+            *preflight.check_latest_revision(session, act, letter, lines, parsed, letter_frame),
         ),
-        rule=bound,
-        sentence=describe_quorum_rule(bound, {line.member_id: line.names for line in lines}),
+        rule=parsed,
+        sentence=describe_quorum_rule(parsed, {line.member_id: line.names for line in lines}),
         roll=tuple(
             EligibleMember(line, _list_member_warnings(member_facts, collects_works=facts.collects_works))
             for line, member_facts in zip(lines, facts.roll, strict=True)
@@ -168,7 +171,7 @@ def preview_round(
         zones=_group_by_time_zone(session, lines, terms.deadline),
         revision_id=letter.latest.id if letter.latest else None,
         frame=letter_frame,
-        seen=compute_opening_digests(letter, lines, bound, letter_frame, terms),
+        seen=compute_opening_digests(letter, lines, parsed, letter_frame, terms),
     )
 
 
@@ -179,7 +182,7 @@ def compute_opening_digests(
     around: Mapping[str, Any],
     terms: RoundTerms,
 ) -> OpeningDigests:
-    """Return the digests of everything that a round would open with."""
+    """Return the digests of everything that a round would open with. *around* is the letter's frame."""
     return OpeningDigests(
         revision=letter.latest.digest if letter.latest else "",
         roll=digest_roll(lines),
@@ -195,26 +198,26 @@ def compute_opening_digests(
 
 def _list_member_warnings(facts: RollFacts, *, collects_works: bool = True) -> tuple[LazyMessage, ...]:
     """Return warnings about a member's missing signatory or works list."""
-    lacks = []
+    warnings = []
     if not facts.has_signatory:
-        lacks.append(
+        warnings.append(
             msg("No verified signer. The member cannot answer yet and counts as not having answered.")
         )
     if collects_works and facts.submission is None:
-        lacks.append(
+        warnings.append(
             msg(
                 "No works list. The member must submit one before signing, or its works will not appear "
                 "in the letter."
             )
         )
     elif facts.submission == "returned":
-        lacks.append(
+        warnings.append(
             msg(
                 "Works list returned to the member. The member must resubmit it before signing, or its "
                 "works will not appear in the letter."
             )
         )
-    return tuple(lacks)
+    return tuple(warnings)
 
 
 _INELIGIBILITY_REASONS = {
@@ -264,25 +267,25 @@ def _list_earlier_approvals(
         .where(Round.letter_id == letter.id, Round.state != RoundState.open)
         .order_by(Round.number, Signoff.sequence)
     )
-    last = {(member, number): (decision, act) for member, decision, number, act in rows}
+    last_answers = {(member, number): (decision, act) for member, decision, number, act in rows}
     approvals = {
         member: (number, act["shown"]["revision"])
-        for (member, number), (decision, act) in last.items()
+        for (member, number), (decision, act) in last_answers.items()
         if decision in APPROVALS
     }
     registry, roll = members.load_members(session, approvals), {line.member_id for line in lines}
     results = []
     for member, (number, digest) in approvals.items():
-        text = get_revision_by_digest(session, letter.id, digest)
-        same = letter.latest is not None and digest == letter.latest.digest
+        revision = get_revision_by_digest(session, letter.id, digest)
+        is_same_text = letter.latest is not None and digest == letter.latest.digest
         results.append(
             EarlierApproval(
                 registry[member].names,
                 registry[member].reading,
                 number,
-                text.number,
-                text.id,
-                same,
+                revision.number,
+                revision.id,
+                is_same_text,
                 member in roll,
             )
         )
@@ -300,9 +303,9 @@ def _group_by_time_zone(
     )
     by_zone: dict[str, list[Mapping[str, str]]] = {}
     for line in lines:
-        chosen = {people[seat.person_id].timezone for seat in seats.get(line.member_id, ())}
+        zones = {people[seat.person_id].timezone for seat in seats.get(line.member_id, ())}
         for zone in sorted(
-            {zone or get_country_time_zone(line.country, at) or "" for zone in chosen or {None}} - {""}
+            {zone or get_country_time_zone(line.country, at) or "" for zone in zones or {None}} - {""}
         ):
             by_zone.setdefault(zone, []).append(line.names)
     return {zone: tuple(names) for zone, names in sorted(by_zone.items())}

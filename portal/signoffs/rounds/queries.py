@@ -58,12 +58,12 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
 
     If *reader* (a member id) is given, the rule's description hides the names of other members.
     """
-    text = drafting.load_revision_status(session, row.letter_id, row.revision_id)
+    status = drafting.load_revision_status(session, row.letter_id, row.revision_id)
     # Every amendment publishes a revision, so a round on the newest revision has none.
-    applied = list_amendments(session, row.id) if text.superseded else ()
-    if applied:
-        text = drafting.load_revision_status(session, row.letter_id, applied[-1].revision_id)
-    revision = text.revision
+    amendments = list_amendments(session, row.id) if status.superseded else ()
+    if amendments:
+        status = drafting.load_revision_status(session, row.letter_id, amendments[-1].revision_id)
+    revision = status.revision
     mentioned = list_named_members(row.rule)
     names: dict[str, Mapping[str, str] | None] = dict(
         session.execute(
@@ -82,13 +82,13 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
     return RoundView(
         id=row.id,
         letter_id=row.letter_id,
-        campaign_id=text.campaign_id,
+        campaign_id=status.campaign_id,
         number=row.number,
         revision_id=revision.id,
         revision_number=revision.number,
         revision_digest=revision.digest,
         opened_revision_id=row.revision_id,
-        amendments=applied,
+        amendments=amendments,
         subject=revision.subject,
         rule=row.rule,
         rule_sentence=describe_quorum_rule(row.rule, names),
@@ -107,7 +107,7 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
         close_reason=row.close_reason,
         close_code=row.close_code,
         frozen_at=row.frozen_at,
-        superseded=text.superseded,
+        superseded=status.superseded,
         countersigning=get_countersigning(session, row),
     )
 

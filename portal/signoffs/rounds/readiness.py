@@ -85,8 +85,8 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if facts.abandoned:
         return (CheckResult("letter", Severity.stop, msg("The letter was discarded."), "letter"),)
     if facts.revision is None:
-        sentence = msg("There is no published revision to sign.")
-        return (CheckResult("revision", Severity.stop, sentence, "letter"),)
+        message = msg("There is no published revision to sign.")
+        return (CheckResult("revision", Severity.stop, message, "letter"),)
     revision = CheckResult(
         "revision", Severity.good, msg("Companies will be asked to sign revision %(n)s.", n=facts.revision)
     )
@@ -104,9 +104,9 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
 
 def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if not facts.roll and not facts.allows_empty_roll:
-        sentence = msg("No companies are taking part yet, so there is nobody to ask to sign.")
-        return (CheckResult("roll", Severity.stop, sentence, "campaign"),)
-    items = [
+        message = msg("No companies are taking part yet, so there is nobody to ask to sign.")
+        return (CheckResult("roll", Severity.stop, message, "campaign"),)
+    results = [
         CheckResult(
             "roll",
             Severity.good,
@@ -115,7 +115,7 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     ]
     without_signatory = [member for member in facts.roll if not member.has_signatory]
     if without_signatory:
-        items.append(
+        results.append(
             CheckResult(
                 "signatories",
                 Severity.mind,
@@ -125,7 +125,7 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         )
     without_works = [member for member in facts.roll if member.submission in {None, "returned"}]
     if without_works and facts.collects_works:
-        items.append(
+        results.append(
             CheckResult(
                 "works",
                 Severity.mind,
@@ -134,21 +134,21 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             )
         )
     if facts.unsettled:
-        sentence = msg_plural(
+        message = msg_plural(
             "%(n)s work has unresolved ownership claims and will not be listed in the letter.",
             "%(n)s works have unresolved ownership claims and will not be listed in the letter.",
             facts.unsettled,
         )
-        items.append(CheckResult("claims", Severity.mind, sentence, "claims"))
+        results.append(CheckResult("claims", Severity.mind, message, "claims"))
     quoted = [msg("“%(name)s”", name=name) for name in facts.strangers]
     if facts.strangers and not facts.collects_works:
-        sentence = msg(
+        message = msg(
             "The letter will not mention %(names)s as an example.",
             names=join_clauses(quoted, together=True),
         )
-        items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
+        results.append(CheckResult("examples", Severity.mind, message, "letter"))
     elif facts.strangers:
-        sentence = msg_plural(
+        message = msg_plural(
             "The questionnaire gives %(names)s as an example, but it does not match any eligible member "
             "or listed work and will be left out of the letter.",
             "The questionnaire gives %(names)s as examples, but they do not match any eligible member "
@@ -156,28 +156,28 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             len(facts.strangers),
             names=join_clauses(quoted, together=True),
         )
-        items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
-    return tuple(items)
+        results.append(CheckResult("examples", Severity.mind, message, "letter"))
+    return tuple(results)
 
 
 def _check_round(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
-    items: list[CheckResult] = []
+    results: list[CheckResult] = []
     if facts.open_round:
-        items.append(
+        results.append(
             CheckResult(
                 "open-round", Severity.stop, msg("This letter is already out for signature."), "round"
             )
         )
     if facts.carried_round:
-        sentence = msg("The letter has already been approved.")
-        items.append(CheckResult("carried-round", Severity.stop, sentence, "round"))
+        message = msg("The letter has already been approved.")
+        results.append(CheckResult("carried-round", Severity.stop, message, "round"))
     if facts.deadline < facts.at + MIN_ROUND_DURATION:
-        sentence = msg("Set a deadline at least one hour from now.")
-        items.append(CheckResult("deadline", Severity.stop, sentence, "round"))
+        message = msg("Set a deadline at least one hour from now.")
+        results.append(CheckResult("deadline", Severity.stop, message, "round"))
     if facts.roll and not facts.reachable:
-        sentence = msg("The quorum cannot be met even if every company signs.")
-        items.append(CheckResult("rule", Severity.stop, sentence, "round"))
-    return (*items, *_check_officers(facts), *_check_seal(facts))
+        message = msg("The quorum cannot be met even if every company signs.")
+        results.append(CheckResult("rule", Severity.stop, message, "round"))
+    return (*results, *_check_officers(facts), *_check_seal(facts))
 
 
 def _check_seal(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
@@ -187,12 +187,12 @@ def _check_seal(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
     if facts.seal.problem is not None:
         yield CheckResult("seal", Severity.stop, facts.seal.problem, "seal")
     elif facts.seal.until < facts.deadline + ISSUANCE_MARGIN:
-        sentence = msg(
+        message = msg(
             "The seal certificate expires on %(day)s, leaving too little time to countersign. Ask the "
             "portal’s operator to renew the certificate first.",
             day=lazy_date(facts.seal.until.date()),
         )
-        yield CheckResult("seal", Severity.stop, sentence, "seal")
+        yield CheckResult("seal", Severity.stop, message, "seal")
     elif facts.seal.limitation is not None:
         yield CheckResult("seal", Severity.mind, facts.seal.limitation, "seal")
 
@@ -200,32 +200,30 @@ def _check_seal(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
 def _check_officers(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
     """Check that enough officers can countersign. The number required is fixed when the round opens."""
     if facts.officers < facts.officers_needed:
-        sentence = msg(
+        message = msg(
             "Too few officers have verified signing authority (%(n)s available, %(needed)s required). "
             "Add officers or require fewer countersignatures.",
             needed=facts.officers_needed,
             n=facts.officers,
         )
-        yield CheckResult("officers", Severity.stop, sentence, "officers")
+        yield CheckResult("officers", Severity.stop, message, "officers")
     elif facts.officers_free < facts.officers_needed:
-        sentence = msg(
+        message = msg(
             "Too few officers can countersign (%(n)s available, %(needed)s required). An officer who "
             "publishes the text or sends it for signature cannot countersign. Add an officer or ask a "
             "colleague to send it.",
             needed=facts.officers_needed,
             n=facts.officers_free,
         )
-        yield CheckResult("officers", Severity.mind, sentence, "officers")
+        yield CheckResult("officers", Severity.mind, message, "officers")
 
 
 def _format_names(roll: list[RollFacts]) -> LazyMessage:
     """List up to five names, followed by a count of the rest."""
     names: list[LazyMessage] = [LocalizedName("—", names=member.names) for member in roll[:5]]
-    sentence = names[0]
+    joined = names[0]
     for name in names[1:]:
-        sentence = msg("%(first)s, %(second)s", first=sentence, second=name)
+        joined = msg("%(first)s, %(second)s", first=joined, second=name)
     if len(roll) > 5:
-        return msg_plural(
-            "%(names)s and %(n)s more", "%(names)s and %(n)s more", len(roll) - 5, names=sentence
-        )
-    return sentence
+        return msg_plural("%(names)s and %(n)s more", "%(names)s and %(n)s more", len(roll) - 5, names=joined)
+    return joined

@@ -53,7 +53,9 @@ class ReminderResult:
     sent: int = 0
     answered: int = 0
     recent: int = 0
+    """Members that were reminded within `MIN_MANUAL_INTERVAL`."""
     spent: int = 0
+    """Members that have reached the reminder limit."""
     alone: int = 0
     """Members with no requested signer, signatory or manager to email."""
     left: int = 0
@@ -113,8 +115,8 @@ def get_reminder_history(
     people = identity.get_people(session, {row.person_id for row in rows if row.person_id})
     by_member: dict[str, list[ReminderView]] = {}
     for row in rows:
-        by = people[row.person_id].name if row.person_id else None
-        reminder = ReminderView(row.number, row.stage, row.people, row.at, by)
+        sender = people[row.person_id].name if row.person_id else None
+        reminder = ReminderView(row.number, row.stage, row.people, row.at, sender)
         by_member.setdefault(row.member_id, []).append(reminder)
     return {member_id: tuple(member_reminders) for member_id, member_reminders in by_member.items()}
 
@@ -213,14 +215,14 @@ def send_manual_reminder_batch(
     requested = on_roll if member_ids is None else set(member_ids)
     if not requested <= on_roll:
         raise NotFound
-    missing = [member_id for member_id in state.missing if member_id in requested]
-    skipped = Counter(_get_skip_reason(state, member_id, act.at) for member_id in missing)
-    due = [member_id for member_id in missing if not _get_skip_reason(state, member_id, act.at)]
+    unanswered = [member_id for member_id in state.missing if member_id in requested]
+    skipped = Counter(_get_skip_reason(state, member_id, act.at) for member_id in unanswered)
+    due = [member_id for member_id in unanswered if not _get_skip_reason(state, member_id, act.at)]
     people = _find_recipients(session, act, round_id, due)
     sent = _send_batch(session, act, state, people)
     return ReminderResult(
         sent,
-        len(requested) - len(missing),
+        len(requested) - len(unanswered),
         skipped["recent"],
         skipped["spent"],
         len(due) - len(people),
@@ -292,11 +294,11 @@ def _send_batch(
 ) -> int:
     """Remind up to `REMINDER_BATCH_SIZE` members and return how many. Requires the round's lock."""
     batch = sorted(people)[:REMINDER_BATCH_SIZE]
-    read = read_confirmations.list_revision_readers(session, state.view.revision_id) if batch else {}
+    readers = read_confirmations.list_revision_readers(session, state.view.revision_id) if batch else {}
     for member_id in batch:
         number = len(state.sent.get(member_id, ())) + 1
         seats = people[member_id]
-        stage = ReminderStage.read if member_id in read else ReminderStage.unread
+        stage = ReminderStage.read if member_id in readers else ReminderStage.unread
         session.add(
             Reminder(
                 round_id=state.view.id,
@@ -385,9 +387,9 @@ def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -
     if not result.sent:
         if row is None:
             raise Conflict(_explain_missing_link(result))
-        is_asking = result.spent or (stage.round is None and stage.takes_comments)
+        is_request = result.spent or (stage.round is None and stage.takes_comments)
         accounts.invite_if_stranded(session, act, row, stage)
-        dispatch.email_requests(session, act, [row], stage, Purpose.ask if is_asking else Purpose.link)
+        dispatch.email_requests(session, act, [row], stage, Purpose.ask if is_request else Purpose.link)
         log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})
     return FollowUp(row.email if row else None, result, was_locked)
 

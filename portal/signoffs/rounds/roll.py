@@ -113,11 +113,11 @@ def collect_readiness_facts(
 ) -> RoundReadinessFacts:
     """Collect the input for `check_round_readiness`."""
     revision = drafting.load_latest_revision(session, letter.id)
-    best = evaluate_quorum(
+    best_case = evaluate_quorum(
         rule, tally.build_voters(lines, {}), {line.member_id: VoteChoice.approve for line in lines}
     )
-    bound = frame.resolve_letter_coalition(session, letter, lines)
-    signed_for = members.get_active_seats_by_member(
+    coalition = frame.resolve_letter_coalition(session, letter, lines)
+    signatories = members.get_active_seats_by_member(
         session, (line.member_id for line in lines), Role.signatory
     )
     officers = {seat.person_id for seat in members.list_active_seats(session, None, Role.officer)}
@@ -136,10 +136,10 @@ def collect_readiness_facts(
         open_round=_find_open_round(session, letter.id) is not None,
         carried_round=find_carried_round(session, letter.id) is not None,
         roll=tuple(
-            _collect_member_facts(line, submissions.get(line.member_id), line.member_id in signed_for)
+            _collect_member_facts(line, submissions.get(line.member_id), line.member_id in signatories)
             for line in lines
         ),
-        reachable=best.reached,
+        reachable=best_case.reached,
         officers_needed=officers_needed,
         officers=len(officers),
         officers_free=len(
@@ -148,7 +148,7 @@ def collect_readiness_facts(
             else officers
         ),
         unsettled=len(works.list_unsettled_claims(session, letter.campaign_id, _get_submission_ids(lines))),
-        strangers=bound.unknown if bound else (),
+        strangers=coalition.unknown if coalition else (),
         seal=seal,
         collects_works=campaign.collects_works,
         allows_empty_roll=rule["condition"] == NO_MINIMUM,

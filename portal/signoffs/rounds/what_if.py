@@ -18,7 +18,10 @@ from portal.signoffs.rounds.queries import get_roll, get_round_row
 
 @dataclass(frozen=True)
 class SimulatedOutcome:
-    """A simulated result. ``open`` lists the members that could still approve, with their current votes."""
+    """A simulated result. ``open`` lists the members that could still approve, with their current votes.
+
+    ``fewest`` bounds the further approvals needed, and is None if the quorum cannot be met.
+    """
 
     verdict: Verdict
     fewest: ApprovalShortfall | None
@@ -46,17 +49,17 @@ def simulate_approvals(
     )
     waiting = tally.get_pending_approvals(session, round_id, act.at)
     choices = {**{member: signoff.vote_choice for member, signoff in waiting.items()}, **votes}
-    missing = tuple(
+    candidates = tuple(
         (line, choices.get(line.member_id))
         for line in lines
         if votes.get(line.member_id) not in approving_choices
     )
-    chosen = frozenset(approving) & {line.member_id for line, _voice in missing}
-    simulated = {**votes, **dict.fromkeys(chosen, VoteChoice.approve)}
+    assumed = frozenset(approving) & {line.member_id for line, _choice in candidates}
+    simulated = {**votes, **dict.fromkeys(assumed, VoteChoice.approve)}
     voters = tally.load_voters(session, row, signoffs)
     return SimulatedOutcome(
         evaluate_quorum(row.rule, voters, simulated),
         compute_shortfall(row.rule, voters, simulated),
-        missing,
-        chosen,
+        candidates,
+        assumed,
     )

@@ -1,4 +1,4 @@
-"""Report how a carried letter has changed since its vote closed, so that nobody issues it unawares.
+"""Report how a carried letter has changed since its vote closed, so that staff review this before issuing it.
 
 Only its signatories can change it: by withdrawing, or by taking back works. Nothing here checks access.
 """
@@ -65,7 +65,7 @@ def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterC
     stored = snapshots.list_snapshots(session, round_id)
     approvals = tally.filter_approvals(row.rule, tally.current_signoffs(session, round_id, at))
     signed = snapshots.get_signed_submissions(approvals)
-    now = _LetterState(
+    current = _LetterState(
         {signoff.member_id: signoff.submission_id for signoff in approvals},
         snapshots.get_restrictions(session, round_id, signed.values()),
     )
@@ -74,18 +74,18 @@ def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterC
         earlier = states[-1].restrictions if states else {}
         merged = works.merge_restrictions(earlier, snapshot.basis.restrictions)
         states.append(_LetterState(snapshot.approvals, merged))
-    states.append(now)
-    since = {
+    states.append(current)
+    changes = {
         snapshot.event: tuple(_compare(session, round_id, states[index], states[index + 1]))
         for index, snapshot in enumerate(stored)
     }
-    if not any(since.values()):
+    if not any(changes.values()):
         return LetterChanges()
     return LetterChanges(
-        since.get(SnapshotEvent.closed, ()),
-        since.get(SnapshotEvent.countersigned, ()),
-        _lacks_works(session, row, now.restrictions, at),
-        digest_of([now.approvals, works.serialize_restrictions(now.restrictions)]),
+        changes.get(SnapshotEvent.closed, ()),
+        changes.get(SnapshotEvent.countersigned, ()),
+        _lacks_works(session, row, current.restrictions, at),
+        digest_of([current.approvals, works.serialize_restrictions(current.restrictions)]),
     )
 
 
@@ -131,6 +131,6 @@ def _lacks_works(session: Session, row: Round, restrictions: works.Restrictions,
 
 
 def require_changes_seen(session: Session, round_id: str, at: datetime, shown: str | None) -> None:
-    """Raise `StaleDataError` unless *shown* is the current `LetterChanges.digest`, or None for no page."""
+    """Raise `StaleDataError` unless *shown* is the current `LetterChanges.digest`. None skips the check."""
     if shown is not None and shown != get_letter_changes(session, round_id, at).digest:
         raise StaleDataError(LETTER_CHANGED_MESSAGE)

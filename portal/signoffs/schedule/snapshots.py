@@ -72,7 +72,7 @@ def list_snapshots(session: Session, round_id: str) -> tuple[Snapshot, ...]:
 
 
 def get_restrictions(session: Session, round_id: str, submission_ids: Iterable[str]) -> works.Restrictions:
-    """Return what has been taken back from these submissions. What a snapshot left out never comes back."""
+    """Return the works removed or restricted in these submissions. Those in a snapshot are permanent."""
     return works.merge_restrictions(
         *(snapshot.basis.restrictions for snapshot in list_snapshots(session, round_id)),
         works.find_restrictions(session, tuple(sorted(submission_ids))),
@@ -115,8 +115,8 @@ def build_round_schedule(
 ) -> tuple[works.ScheduleRow, ...]:
     """Build the round's schedule from the signed submissions, as `works.build_works_schedule` does."""
     basis = _get_basis(session, round_id, campaign_id, submission_ids)
-    later = get_restrictions(session, round_id, submission_ids.values())
-    return works.build_works_schedule(session, campaign_id, submission_ids, basis, later, is_marked)
+    restrictions = get_restrictions(session, round_id, submission_ids.values())
+    return works.build_works_schedule(session, campaign_id, submission_ids, basis, restrictions, is_marked)
 
 
 def count_disputed_works(

@@ -1,4 +1,4 @@
-"""End sign-on requests: lapse them with their text, and delete them on expiry or erasure."""
+"""End sign-on requests: lapse them when the letter changes, and delete them on expiry or erasure."""
 
 from __future__ import annotations
 
@@ -27,15 +27,17 @@ def expects_supporters(session: Session, letter_id: str) -> bool:
 
 
 def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
-    """Lapse the pending requests that were made for other content than this new round's, and say so."""
+    """Lapse the pending requests whose content differs from this new round's, and email their senders."""
     if (link := session.get(SignOnLink, view.letter_id)) is None:
         return
     path = links.get_link_path(link) if links.is_link_open(session, view.letter_id) else ""
-    shown = sa.tuple_(SignOnRequest.revision_digest, SignOnRequest.consent_digest, SignOnRequest.frame_digest)
-    lapsed = (
+    digests = sa.tuple_(
+        SignOnRequest.revision_digest, SignOnRequest.consent_digest, SignOnRequest.frame_digest
+    )
+    statement = (
         sa.update(SignOnRequest)
         .where(SignOnRequest.letter_id == view.letter_id, SignOnRequest.state == RequestState.pending)
-        .where(shown != (view.revision_digest, view.consent_digest, view.frame_digest))
+        .where(digests != (view.revision_digest, view.consent_digest, view.frame_digest))
         .values(state=RequestState.lapsed, decided_at=act.at)
         .returning(SignOnRequest.id, SignOnRequest.email, SignOnRequest.language)
     )
@@ -49,7 +51,7 @@ def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
             context={"subject": dict(view.subject)},
             secret={outbox.PERSONAL_LINK_KEY: path} if path else None,
         )
-        for row in session.execute(lapsed).all()
+        for row in session.execute(statement).all()
     ]
     outbox.enqueue_messages(session, messages)
 
@@ -61,8 +63,8 @@ def has_expired_requests(session: Session, act: Actor, *, kept: timedelta) -> bo
 
 def purge_requests(session: Session, act: Actor, *, kept: timedelta) -> int:
     """Delete unconfirmed requests after 24 hours, and decided ones after *kept*. Return their number."""
-    deleted = sa.delete(SignOnRequest).where(_is_expired(act, kept)).returning(SignOnRequest.id)
-    return len(session.scalars(deleted).all())
+    statement = sa.delete(SignOnRequest).where(_is_expired(act, kept)).returning(SignOnRequest.id)
+    return len(session.scalars(statement).all())
 
 
 def _is_expired(act: Actor, retention: timedelta) -> sa.ColumnElement[bool]:

@@ -62,7 +62,7 @@ def find_public_link(session: Session, letter_id: str) -> SignOnLinkView | None:
 
 
 def is_link_open(session: Session, letter_id: str) -> bool:
-    """Return True if staff have opened the letter's link and nothing rules it out since."""
+    """Return True if staff have opened the letter's link and `find_obstacle` finds no obstacle."""
     link = _load_link(session, letter_id)
     return link is not None and link.is_open and find_obstacle(session, letter_id) is None
 

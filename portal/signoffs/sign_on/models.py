@@ -17,7 +17,7 @@ REQUEST_CONFIRMED: Final = "signoffs:sign_on:requested"
 
 
 class RequestState(StrEnum):
-    """The state of a request. Staff never see an unconfirmed one. A pending one lapses with its text."""
+    """The state of a request. Staff never see an unconfirmed one. A pending one lapses on a new text."""
 
     unconfirmed = "unconfirmed"
     pending = "pending"

@@ -75,8 +75,8 @@ def sign(round_id: str) -> ResponseReturnValue:
     if form.validate_on_submit() and not wants_to_edit(form):
         return process_answer(act, round_id, form)
     page = db.read(load_signing_page, act, source=round_id)
-    is_earlier = act.grant and act.grant.letter_id == page.round.letter_id and act.grant.round_id != round_id
-    if is_earlier and request.method == "GET":
+    is_outdated = act.grant and act.grant.letter_id == page.round.letter_id and act.grant.round_id != round_id
+    if is_outdated and request.method == "GET":
         return redirect(url_for("signoffs.letter", letter_id=page.round.letter_id), 303)
     if page.next_round_id and request.method == "POST":
         page = db.read(load_signing_page, act, source=page.next_round_id)
@@ -96,8 +96,8 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
     try:
         if request.form.get("do") == "prepare":
             db.run(service.prepare_answer, act, round_id=round_id, **form.answer())
-            sentence = msg("Answer prepared. Your company’s signers will be notified.")
-            return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
+            notice = msg("Answer prepared. Your company’s signers will be notified.")
+            return flash_and_redirect(notice, "signoffs.sign", round_id=round_id)
         receipt = db.run(
             submit_answer,
             form.verify_step_up(),
@@ -118,7 +118,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
 def _render_unrecorded(
     act: Actor, round_id: str, form: SignoffForm, error: PortalError
 ) -> ResponseReturnValue:
-    """Show an answer that was not recorded again, at the letter's current stage."""
+    """Redisplay an answer that was not recorded, at the letter's current stage."""
     problems = to_form_errors(error)
     page = db.read(load_signing_page, act, source=round_id)
     if page.next_round_id:
@@ -137,11 +137,11 @@ def _render_unrecorded(
 
 def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturnValue:
     assert page.own is not None
-    last = page.own.context.last_consents
-    narrowed = form.narrow_consents(last) if form.earlier.data != digest_earlier(last) else []
-    form.earlier.data = digest_earlier(last)
-    _keep_title(page, form)
-    _fit_form(page, form)
+    previous = page.own.context.last_consents
+    narrowed = form.narrow_consents(previous) if form.earlier.data != digest_earlier(previous) else []
+    form.earlier.data = digest_earlier(previous)
+    _prefill_title(page, form)
+    _prepare_form(page, form)
     return render_template(
         "signoffs/sign_confirm.html",
         page=page,
@@ -159,20 +159,20 @@ def render_signing_page(
     *link* holds ``token`` and ``sign_in_url`` for a link without a code.
     """
     act, own = current_actor(), page.own
-    code = choose_text_language(page.document)
+    language = choose_text_language(page.document)
     form.bind_to(page.round.id)
-    form.section.choices = list(page.document.get_section_titles(code).items())
+    form.section.choices = list(page.document.get_section_titles(language).items())
     if not form.decision.raw_data and not form.decision.data:
-        last = own.context.last_consents if own else None
-        form.preselect(last)
-        form.earlier.data = digest_earlier(last)
+        previous = own.context.last_consents if own else None
+        form.preselect(previous)
+        form.earlier.data = digest_earlier(previous)
         if own and own.context.prepared:
             form.fill(own.context.prepared.content)
     if own is None:
         form.earlier.data = UNSEEN
     if not page.is_title_optional:
-        _keep_title(page, form)
-    _fit_form(page, form)
+        _prefill_title(page, form)
+    _prepare_form(page, form)
     if form.earlier.data == UNSEEN:
         problems = tuple(
             error for error in problems if error.sentence != STALE_CONTENT_MESSAGES["submission"]
@@ -184,7 +184,7 @@ def render_signing_page(
         page=page,
         form=form,
         problems=problems,
-        code=code,
+        code=language,
         asks_title=own is None or act.grant is not None,
         delegates=own is not None and can_delegate(act, page.round),
         **link,
@@ -192,14 +192,14 @@ def render_signing_page(
     return html, 422 if problems or form.errors else 200
 
 
-def _keep_title(page: SigningPage, form: SignoffForm) -> None:
+def _prefill_title(page: SigningPage, form: SignoffForm) -> None:
     """Require the job title and, once a code has been entered, offer the one that the request holds."""
     form.require_title()
     if page.own and page.request and not (form.title.data or "").strip():
         form.title.data = page.request.title
 
 
-def _fit_form(page: SigningPage, form: SignoffForm) -> None:
+def _prepare_form(page: SigningPage, form: SignoffForm) -> None:
     """Offer only the choices that the company has, and the name in Latin script that the user gave before."""
     restrict_consent_choices(form, page.round.frame, page.line.member_id)
     if page.line.is_supporter:
@@ -212,18 +212,16 @@ def _fit_form(page: SigningPage, form: SignoffForm) -> None:
 
 def _refresh_digests(page: SigningPage, form: SignoffForm) -> tuple[FieldError, ...]:
     """Write the page's digests to the form, and report what has changed since the form was shown."""
-    now = {name: digest or "" for name, digest in page.digests.as_json().items()}
+    new = {name: digest or "" for name, digest in page.digests.as_json().items()}
     if page.own is None or (form.earlier.data == UNSEEN and not form.submission.data):
-        form.submission.data = now.pop("submission")  # A link does not show the list, so it has not changed.
-    return refresh_digest_fields(form, now, STALE_CONTENT_MESSAGES) + refresh_entry_field(form, page.entry)
+        form.submission.data = new.pop("submission")  # A link does not show the list, so it has not changed.
+    return refresh_digest_fields(form, new, STALE_CONTENT_MESSAGES) + refresh_entry_field(form, page.entry)
 
 
 def choose_text_language(document: Document) -> str:
     """Return the language in which to show the letter: the one in ``?text=``, or else the reader's."""
-    chosen = request.args.get("text", "")
-    return (
-        chosen if chosen in document.languages else order_languages(document.languages, current_language())[0]
-    )
+    lang = request.args.get("text", "")
+    return lang if lang in document.languages else order_languages(document.languages, current_language())[0]
 
 
 def refresh_entry_field(form: SignoffForm, entry: PrintedEntry) -> tuple[FieldError, ...]:
@@ -278,8 +276,8 @@ def withdraw(round_id: str) -> ResponseReturnValue:
                 reason=form.reason.data or "",
                 shown=form.shown.data or "",
             )
-            sentence = msg("Answer withdrawn. This is your receipt.")
-            return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=receipt_.signoff.id)
+            message = msg("Answer withdrawn. This is your receipt.")
+            return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt_.signoff.id)
     ballot = db.read(service.get_ballot, act, round_id=round_id)
     effect = get_withdrawal_effect(ballot.round, act.at)
     refresh_shown_field(form, effect, WITHDRAWAL_CHANGED_MESSAGE)

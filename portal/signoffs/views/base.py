@@ -88,8 +88,8 @@ def takes_part(campaign_id: str) -> bool:
 @bp.app_template_global()
 def kept_in(campaign_id: str) -> tuple[RoundView, LazyMessage] | None:
     """Return the round that prevents the user's member from leaving the campaign, and the reason."""
-    vote = db.read(service.find_round_blocking_leave, current_actor(), campaign_id=campaign_id)
-    return None if vote is None else (vote, service.CANNOT_LEAVE_MESSAGES[vote.state])
+    round_ = db.read(service.find_round_blocking_leave, current_actor(), campaign_id=campaign_id)
+    return None if round_ is None else (round_, service.CANNOT_LEAVE_MESSAGES[round_.state])
 
 
 def refresh_digest_fields(
@@ -119,7 +119,7 @@ def refresh_shown_field(form: Form, digest: str, message: LazyMessage) -> None:
 def merge_form_errors(
     moved: tuple[FieldError, ...], problems: tuple[FieldError, ...]
 ) -> tuple[FieldError, ...]:
-    """Combine errors, putting stale-content errors first and dropping repeats of them."""
+    """Combine errors, putting the stale-content errors (*moved*) first and dropping repeats of them."""
     messages = [error.sentence for error in moved]
     return (*moved, *(error for error in problems if error.sentence not in messages))
 
@@ -127,9 +127,9 @@ def merge_form_errors(
 def get_section_headings(act: Actor, revision_id: str) -> dict[str, str]:
     """Return the revision's section headings by id, in the user's language."""
     document = db.read(drafting.get_revision, act, revision_id=revision_id).document
-    code = order_languages(document.languages, current_language())[0]
+    preferred = order_languages(document.languages, current_language())[0]
     return {
         section_id: title
-        for language in (*document.languages, code)
+        for language in (*document.languages, preferred)
         for section_id, title in document.get_section_titles(language).items()
     }

@@ -131,14 +131,14 @@ def edited(letter_id: str) -> ResponseReturnValue:
     pending = db.read(corrections.get_pending_correction, act, round_id=edit.round.id)
     if pending is not None and pending.digest == edit.document.digest:
         return redirect(url_for("signoffs.correction", round_id=edit.round.id), 303)
-    is_wanted = request.method == "POST" or request.args.get("as") == "correction"
-    if act.may(Permission.round_open) and not (is_wanted or edit.looks_like_typo):
+    is_requested = request.method == "POST" or request.args.get("as") == "correction"
+    if act.may(Permission.round_open) and not (is_requested or edit.looks_like_typo):
         return redirect(url_for("sending.review", letter_id=letter_id), 303)
     form = _EditForm(reason=msg("Typos corrected.").render(current_language()))
-    confirms = not needs_colleague(edit.round, Permission.correction_confirm)
+    can_confirm = not needs_colleague(edit.round, Permission.correction_confirm)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, inline=False):
-            return _submit_edit(act, edit.round.id, form, confirms=confirms)
+            return _submit_edit(act, edit.round.id, form, can_confirm=can_confirm)
     digest = edit.document.digest
     refresh_shown_field(form, digest, corrections.STALE_EDIT_MESSAGE)
     page = render_template(
@@ -146,7 +146,7 @@ def edited(letter_id: str) -> ResponseReturnValue:
         edit=edit,
         form=form.bind_to(edit.round.id, digest),
         problems=form.problems,
-        confirms=confirms,
+        confirms=can_confirm,
         pending=pending,
         **_describe_change(act, edit.round, edit),
     )
@@ -160,18 +160,18 @@ def _leave_without_edit(act: Actor, letter_id: str) -> ResponseReturnValue:
     return redirect(url_for(endpoint, letter_id=letter_id), 303)
 
 
-def _submit_edit(act: Actor, round_id: str, form: _EditForm, *, confirms: bool) -> ResponseReturnValue:
+def _submit_edit(act: Actor, round_id: str, form: _EditForm, *, can_confirm: bool) -> ResponseReturnValue:
     confirmation = corrections.Confirmation(
         form.accepted.data or (), _get_objection_period(), form.extend.data
     )
     shown = form.shown.data or ""
     is_applied = db.run(
         corrections.submit_working_copy,
-        form.bind_to(round_id, shown).verify_step_up() if confirms else act,
+        form.bind_to(round_id, shown).verify_step_up() if can_confirm else act,
         round_id=round_id,
         shown=shown,
         reason=form.reason.data or "",
-        confirmation=confirmation if confirms else None,
+        confirmation=confirmation if can_confirm else None,
     )
     message = _CORRECTED_MESSAGE if is_applied else _PROPOSED_MESSAGE
     return flash_and_redirect(message, "signoffs.show", round_id=round_id)
@@ -213,7 +213,7 @@ def _describe_change(
 
 @route(bp, "/rounds/<round_id>/correct", Permission.correction_propose, methods=("GET", "POST"))
 def correct(round_id: str) -> ResponseReturnValue:
-    """Propose a correction in an editor of its own. No page links here: see `edited`."""
+    """Propose a correction in a separate editor. No page links here: see `edited`."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     texts = db.fetch(draft_corrections.load_revision_sources, view.revision_id)
@@ -320,10 +320,10 @@ def object_to(round_id: str) -> ResponseReturnValue:
                 shown=form.shown.data or "",
                 reason=form.reason.data or "",
             )
-            sentence = msg(
+            message = msg(
                 "Objection recorded. Your company’s signature does not apply to the corrected text."
             )
-            return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
+            return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
     view, member_id = ballot.round, ballot.line.member_id
     status = db.read(objections.get_amended_answer_status, act, round_id=round_id, member_id=member_id)
     refresh_shown_field(form, view.revision_digest, STALE_CONTENT_MESSAGES["revision"])

@@ -1,4 +1,4 @@
-"""The forms on Status with which officers countersign a carried letter or return it to drafting."""
+"""The Status page's forms, with which officers countersign a carried letter or return it to drafting."""
 
 from __future__ import annotations
 

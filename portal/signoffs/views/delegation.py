@@ -40,12 +40,12 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         if stage.round is None:
             return redirect(url_for("signoffs.letter", letter_id=stage.letter_id), 303)
         return redirect(url_for("signoffs.sign", round_id=stage.round.id, _anchor="delegate"), 303)
-    sent = None
+    new_request = None
     if form.validate_on_submit():
         member_id = act.member_id or ""
         current = db.read(requests.list_letter_requests, act, letter_id=stage.letter_id).get(member_id)
         with form.catch_errors(PortalError, inline=False):
-            sent = db.run(
+            new_request = db.run(
                 requests.request_works if for_works else requests.request_signature,
                 act,
                 letter_id=stage.letter_id,
@@ -54,13 +54,13 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
                 email=form.email.data or "",
                 language=current.language if current else act.language,
             )
-    if sent is not None and for_works:
-        message = msg("We have asked %(name)s to upload the works list.", name=sent.name)
+    if new_request is not None and for_works:
+        message = msg("We have asked %(name)s to upload the works list.", name=new_request.name)
         if stage.round:
             message = msg(
                 "We have asked %(name)s to upload the works list. Sign the letter once the list has been "
                 "submitted.",
-                name=sent.name,
+                name=new_request.name,
             )
         return flash_and_redirect(message, "signoffs.letter", letter_id=stage.letter_id)
     # No redirect after passing on the signature: that ends a code session, which could open no further page.
@@ -70,6 +70,6 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         form=form,
         problems=form.problems,
         for_works=for_works,
-        sent=sent,
+        sent=new_request,
     )
     return page, form.status_code

@@ -115,18 +115,18 @@ def _render_own_page(
     letter_id: str, form: DraftForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     page = db.read(participation.get_own_page, current_actor(), letter_id=letter_id)
-    return _render(page, form, problems, here=url_for("signoffs.letter", letter_id=letter_id))
+    return _render(page, form, problems, url=url_for("signoffs.letter", letter_id=letter_id))
 
 
 def _render_link_page(
-    opened: LinkView, token: str, form: DraftForm, problems: tuple[FieldError, ...] = ()
+    link: LinkView, token: str, form: DraftForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    page = db.read(participation.get_link_page, current_actor(), link=opened)
-    return _render(page, form, problems, here=url_for("signoffs.link", token=token), token=token)
+    page = db.read(participation.get_link_page, current_actor(), link=link)
+    return _render(page, form, problems, url=url_for("signoffs.link", token=token), token=token)
 
 
 def _render(
-    page: DraftPage, form: DraftForm, problems: tuple[FieldError, ...], *, here: str, token: str | None = None
+    page: DraftPage, form: DraftForm, problems: tuple[FieldError, ...], *, url: str, token: str | None = None
 ) -> ResponseReturnValue:
     form.set_passage_choices(
         page.revision.id, page.revision.document, choose_text_language(page.revision.document)
@@ -138,7 +138,7 @@ def _render(
         page=page,
         form=form,
         problems=problems,
-        here=here,
+        here=url,
         token=token,
     )
     return html, 422 if problems or form.errors else 200

@@ -61,13 +61,13 @@ def sign_in_with_code(token: str, code: str, link: LinkView | None = None) -> No
     and `NotFound` for an invalid link.
     """
     act = current_actor()
-    entered = codes.open_code_session(act, token=token, code=code)
+    grant = codes.open_code_session(act, token=token, code=code)
     link = link or db.read(links.open_link, act, token=token)
     stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
     others = [entry for entry in stored if entry.request_id != link.id][: code_sessions.MAX_CODE_SESSIONS - 1]
-    start_browser_session(entered, keep=others)
-    new = StoredSession(entered.token, token, link.id, link.member_id, link.campaign_id, link.letter_id)
-    code_sessions.store([new, *others])
+    start_browser_session(grant, keep=others)
+    current = StoredSession(grant.token, token, link.id, link.member_id, link.campaign_id, link.letter_id)
+    code_sessions.store([current, *others])
     if stored and csrf_secret:  # The browser's first code replaced it, and the other tabs' forms now use it.
         cookie["csrf_token"] = csrf_secret
     g.pop("_login_user", None)  # Reload the user with the request's role.
@@ -96,9 +96,9 @@ def find_stored_session() -> StoredSession | None:
             key=lambda e: (e.request_id != seat_id, e.member_id != member_id, e.letter_id != letter_id)
         )
         for entry in stored:
-            supports = is_supporter(session, entry.member_id)
+            is_supporting = is_supporter(session, entry.member_id)
             grant = RequestGrant(
-                entry.request_id, None, entry.campaign_id, entry.letter_id, for_supporter=supports
+                entry.request_id, None, entry.campaign_id, entry.letter_id, for_supporter=is_supporting
             )
             if scope.is_in_scope(session, grant, endpoint, arguments):
                 return entry
@@ -154,9 +154,7 @@ def enter_code(opened: LinkView, token: str, form: CodeForm) -> ResponseReturnVa
 
 
 def _render_code_page(
-    opened: LinkView, token: str, form: CodeForm, problems: tuple[FieldError, ...], *, resent: bool = False
+    link: LinkView, token: str, form: CodeForm, problems: tuple[FieldError, ...], *, resent: bool = False
 ) -> ResponseReturnValue:
-    page = render_template(
-        form.template, link=opened, token=token, form=form, problems=problems, resent=resent
-    )
+    page = render_template(form.template, link=link, token=token, form=form, problems=problems, resent=resent)
     return page, 422 if problems else 200

@@ -42,12 +42,12 @@ def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[
     @wraps(view)
     def wrapper(token: str) -> ResponseReturnValue:
         try:
-            opened = link_auth.load_link(token)
+            link_view = link_auth.load_link(token)
         except NotFound:
             return _render_expired_link(token)
-        has_chosen = current_user.is_authenticated or session.get("language") in LANGUAGES
-        with override_language(current_language() if has_chosen else opened.language):
-            return hide_url_from_referrer(view(opened, token))
+        has_language = current_user.is_authenticated or session.get("language") in LANGUAGES
+        with override_language(current_language() if has_language else link_view.language):
+            return hide_url_from_referrer(view(link_view, token))
 
     return wrapper
 
@@ -79,7 +79,7 @@ def link_code(opened: LinkView, token: str) -> ResponseReturnValue:
     if drafts.is_draft_link(opened):
         return drafts.respond_to_link(opened, token, with_code=True)
     form = LinkForm().bind_to(opened.round_id)
-    if not link_auth.is_holder(opened):  # A form that is sent twice finds the session of the first.
+    if not link_auth.is_holder(opened):  # A form that is sent twice reuses the first one's session.
         if response := _render_if_unready(opened, token, form):
             return response
         if request.form.get("do") == "resend":
@@ -89,13 +89,13 @@ def link_code(opened: LinkView, token: str) -> ResponseReturnValue:
     return _continue_signed_in(opened, form)
 
 
-def _continue_signed_in(opened: LinkView, form: LinkForm) -> ResponseReturnValue:
-    assert opened.round is not None
-    act, round_id = current_actor(), opened.round.id
+def _continue_signed_in(link_view: LinkView, form: LinkForm) -> ResponseReturnValue:
+    assert link_view.round is not None
+    act, round_id = current_actor(), link_view.round.id
     if form.task.data == LinkTask.comment:
         return comment(round_id)
     if form.task.data != LinkTask.sign:
-        return _redirect_to_task(opened, LinkTask(form.task.data))
+        return _redirect_to_task(link_view, LinkTask(form.task.data))
     if wants_to_edit(form) or not form.validate() or request.form.get("do") == "resend":
         return render_signing_page(db.read(load_signing_page, act, source=round_id), form)
     return process_answer(act, round_id, form)
@@ -110,51 +110,51 @@ def link_logo(opened: LinkView, _token: str) -> ResponseReturnValue:
     return send_logo(opened.member_id)
 
 
-def _redirect_to_task(opened: LinkView, task: LinkTask) -> ResponseReturnValue:
+def _redirect_to_task(link_view: LinkView, task: LinkTask) -> ResponseReturnValue:
     endpoints = {LinkTask.works: "signoffs.upload_works", LinkTask.delegate: "signoffs.delegate"}
-    is_open = opened.round is not None and opened.round.accepts_answers(current_actor().at)
-    is_offered = is_open and not opened.for_supporter
+    is_open = link_view.round is not None and link_view.round.accepts_answers(current_actor().at)
+    is_offered = is_open and not link_view.for_supporter
     if task is LinkTask.logo and is_offered:
-        return redirect(url_for("members.logo", member_id=opened.member_id, round=opened.round_id), 303)
-    if task is LinkTask.matches and opened.round is not None and not opened.for_supporter:
-        return redirect(url_for("works.published_list", campaign_id=opened.round.campaign_id), 303)
+        return redirect(url_for("members.logo", member_id=link_view.member_id, round=link_view.round_id), 303)
+    if task is LinkTask.matches and link_view.round is not None and not link_view.for_supporter:
+        return redirect(url_for("works.published_list", campaign_id=link_view.round.campaign_id), 303)
     endpoint = endpoints.get(task) if is_offered else None
-    return redirect(url_for(endpoint or "signoffs.sign", round_id=opened.round_id), 303)
+    return redirect(url_for(endpoint or "signoffs.sign", round_id=link_view.round_id), 303)
 
 
-def _render_if_unready(opened: LinkView, token: str, form: LinkForm) -> ResponseReturnValue | None:
-    """Show the letter again unless a code is all that the form still needs."""
-    if wants_to_edit(form) or not form.validate() or opened.needs_sign_in:
-        return _render_letter(opened, token, form)
+def _render_if_unready(link_view: LinkView, token: str, form: LinkForm) -> ResponseReturnValue | None:
+    """Redisplay the letter if the form is not ready, or return None if it only needs the emailed code."""
+    if wants_to_edit(form) or not form.validate() or link_view.needs_sign_in:
+        return _render_letter(link_view, token, form)
     try:
         if form.task.data == LinkTask.sign:
             db.read(
                 check_link_answer,
                 current_actor(),
-                opened,
+                link_view,
                 key=form.key.data or "",
                 title=form.title.data or "",
                 latin_name=form.latin_name.data or "",
                 **form.answer(),
             )
     except PortalError as error:
-        return _render_letter(opened, token, form, to_form_errors(error))
+        return _render_letter(link_view, token, form, to_form_errors(error))
     return None
 
 
 def _render_letter(
-    opened: LinkView, token: str, form: LinkForm, problems: tuple[FieldError, ...] = ()
+    link_view: LinkView, token: str, form: LinkForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     if form.task.data != LinkTask.sign:  # Such a form holds no answer.
         form = LinkForm(formdata=None)
     form.key.data = None  # A link cannot tell whether the key has been used for another answer.
-    needs_account = opened.needs_sign_in or opened.awaits_enrolment
+    needs_account = link_view.needs_sign_in or link_view.awaits_enrolment
     return render_signing_page(
-        db.read(load_signing_page, current_actor(), source=opened),
+        db.read(load_signing_page, current_actor(), source=link_view),
         form,
         problems,
         token=token,
-        sign_in_url=link_auth.get_sign_in_url(opened, token) if needs_account else None,
+        sign_in_url=link_auth.get_sign_in_url(link_view, token) if needs_account else None,
     )
 
 
@@ -181,12 +181,12 @@ def _render_renewal(
     token: str, status: int, *, problems: tuple[FieldError, ...] = (), is_sent: bool = False
 ) -> ResponseReturnValue:
     try:
-        offer = db.read(requests.get_renewal, current_actor(), token=token)
+        renewal = db.read(requests.get_renewal, current_actor(), token=token)
     except NotFound:
-        offer = None
-    has_chosen = offer is None or session.get("language") in LANGUAGES
-    with override_language(offer.language if offer and not has_chosen else current_language()):
+        renewal = None
+    use_current = renewal is None or session.get("language") in LANGUAGES
+    with override_language(renewal.language if renewal and not use_current else current_language()):
         page = render_template(
-            "signoffs/sign_expired.html", token=token, offer=offer, problems=problems, is_sent=is_sent
+            "signoffs/sign_expired.html", token=token, offer=renewal, problems=problems, is_sent=is_sent
         )
     return hide_url_from_referrer((page, status))

@@ -58,13 +58,13 @@ def heard(round_id: str) -> ResponseReturnValue:
             tally.get_latest_answers(session, round_id),
         )
     )
-    entered = db.read(list_offline_answers, act, round_id=round_id)
-    waiting = {answer.member_id for answer in entered if answer.state == "waiting"}
+    offline_answers = db.read(list_offline_answers, act, round_id=round_id)
+    waiting = {answer.member_id for answer in offline_answers if answer.state == "waiting"}
     answered_directly = {member for member, signoff in answers.items() if signoff.recorded is None}
     return render_template(
         "signoffs/heard.html",
         round=view,
-        entered=entered,
+        entered=offline_answers,
         accepts_answers=view.accepts_answers(act.at),
         current_answers=answers,
         now=act.at,
@@ -116,7 +116,7 @@ def _submit(
     """Record a submitted form and return the redirect, or else leave any errors on the form."""
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-            entered = db.run(
+            answer = db.run(
                 offline.record_offline_answer,
                 current_actor(),
                 round_id=round_id,
@@ -126,7 +126,7 @@ def _submit(
                 files=current_installation().files,
             )
             message = msg("The details you entered have been recorded and will take effect once confirmed.")
-            return flash_and_redirect(message, "signoffs.heard_answer", heard_id=entered.id)
+            return flash_and_redirect(message, "signoffs.heard_answer", heard_id=answer.id)
     return None
 
 
@@ -143,12 +143,12 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
     line = _get_roll_line(round_id, member_id)
     submission = db.fetch(get_current_submission, view.campaign_id, member_id)
     revision = db.read(drafting.get_revision, act, revision_id=view.revision_id)
-    code = order_languages(revision.document.languages, current_language())[0]
-    form.section.choices = list(revision.document.get_section_titles(code).items())
+    language = order_languages(revision.document.languages, current_language())[0]
+    form.section.choices = list(revision.document.get_section_titles(language).items())
     restrict_consent_choices(form, view.frame, member_id)
-    now = get_current_digests(view, submission.digest).as_json()
+    digests = get_current_digests(view, submission.digest).as_json()
     stale_errors = refresh_digest_fields(
-        form, {name: digest or "" for name, digest in now.items()}, STALE_CONTENT_MESSAGES
+        form, {name: digest or "" for name, digest in digests.items()}, STALE_CONTENT_MESSAGES
     )
     problems = merge_form_errors(stale_errors, form.problems)
     form.key.data = form.key.data or new_id()
@@ -176,29 +176,29 @@ def heard_answer(heard_id: str) -> ResponseReturnValue:
 def _render_offline_answer(
     act: Actor,
     heard_id: str,
-    confirm: ConfirmOfflineAnswerForm | None,
-    back: RejectOfflineAnswerForm | None,
+    confirm_form: ConfirmOfflineAnswerForm | None,
+    reject_form: RejectOfflineAnswerForm | None,
     problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
     view = db.read(get_offline_answer, act, heard_id=heard_id)
     round_ = db.read(service.get_round, act, round_id=view.round_id)
-    sent = confirm or back
-    confirm = confirm or ConfirmOfflineAnswerForm(formdata=None).bind_to(heard_id, view.digest)
-    back = back or RejectOfflineAnswerForm(formdata=None, prefix="back")
-    confirm.shown.data = back.shown.data = view.digest
+    posted_form = confirm_form or reject_form
+    confirm_form = confirm_form or ConfirmOfflineAnswerForm(formdata=None).bind_to(heard_id, view.digest)
+    reject_form = reject_form or RejectOfflineAnswerForm(formdata=None, prefix="back")
+    confirm_form.shown.data = reject_form.shown.data = view.digest
     page = render_template(
         "signoffs/heard_answer.html",
         answer=view,
         round=round_,
-        confirm=confirm,
-        back=back,
-        sent=sent,
+        confirm=confirm_form,
+        back=reject_form,
+        sent=posted_form,
         problems=problems,
         headings=get_section_headings(act, round_.revision_id),
         is_in_time=view.is_in_time(round_, act.at),
         mine=act.person_id == view.person_id,
     )
-    return page, 422 if sent is not None else 200
+    return page, 422 if posted_form is not None else 200
 
 
 @route(bp, "/heard/<heard_id>/confirm", Permission.answer_confirm, methods=("POST",))
@@ -209,11 +209,11 @@ def confirm_heard(heard_id: str) -> ResponseReturnValue:
     form.bind_to(heard_id, shown)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-            placed = db.run(
+            receipt = db.run(
                 offline.confirm_offline_answer, form.verify_step_up(), heard_id=heard_id, shown=shown
             )
-            sentence = msg("Answer confirmed. The company will be notified.")
-            return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=placed.signoff.id)
+            message = msg("Answer confirmed. The company will be notified.")
+            return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
     return _render_offline_answer(current_actor(), heard_id, form, None, form.problems)
 
 

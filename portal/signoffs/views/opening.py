@@ -151,13 +151,13 @@ def _check_stale_preview(
     form: RoundForm, preview: service.RoundPreview, *, is_complete: bool
 ) -> tuple[FieldError, ...]:
     """Report what changed since the last preview. The rule and terms are checked only on opening."""
-    now, chosen = vars(preview.seen), {"rule", "terms"}
+    digests, settings = vars(preview.seen), {"rule", "terms"}
     content_errors = refresh_digest_fields(
-        form, {name: now[name] for name in now if name not in chosen}, STALE_PREVIEW_MESSAGES
+        form, {name: digests[name] for name in digests if name not in settings}, STALE_PREVIEW_MESSAGES
     )
     settings_errors = refresh_digest_fields(
         form,
-        {name: now[name] if is_complete else "" for name in now if name in chosen},
+        {name: digests[name] if is_complete else "" for name in digests if name in settings},
         STALE_PREVIEW_MESSAGES,
     )
     return (*content_errors, *settings_errors) if is_complete and "open" in request.form else content_errors
@@ -170,9 +170,9 @@ def _list_time_zones(
     association_zone, user_zone = get_hooks().get_default_time_zone(), get_user_timezone().key
     rows = [(msg("The association"), association_zone, ()), (msg("You"), user_zone, ())]
     offset = at.astimezone(ZoneInfo(association_zone)).utcoffset()
-    other = [
+    member_rows = [
         (msg("Members"), zone, names)
         for zone, names in preview.zones.items()
         if at.astimezone(ZoneInfo(zone)).utcoffset() != offset
     ]
-    return [*rows, *other]
+    return [*rows, *member_rows]

@@ -29,25 +29,25 @@ def offer_new_code() -> ResponseReturnValue | None:
     """Before the access check, lead the signer of an ended code session back to their link or a new code."""
     if get_endpoint_access(request.endpoint or "") in {None, PUBLIC} or current_user.is_authenticated:
         return None
-    ended = link_auth.find_stored_session()
-    if ended is None or wants_json() or "HX-Request" in request.headers:
+    ended_session = link_auth.find_stored_session()
+    if ended_session is None or wants_json() or "HX-Request" in request.headers:
         return None
     if get_hooks().get_token_state(code_sessions.get_active_token() or "") == "superseded":
         return None
-    token, saved = ended.link_token, capture_form()
-    to_link = url_for("signoffs.link", token=token)
+    token, saved = ended_session.link_token, capture_form()
+    link_url = url_for("signoffs.link", token=token)
     try:
-        opened = db.read(requests.open_link, current_actor(), token=token)
+        link_view = db.read(requests.open_link, current_actor(), token=token)
     except NotFound:
-        return None if saved else redirect(to_link, 303)
-    if opened.needs_sign_in:
+        return None if saved else redirect(link_url, 303)
+    if link_view.needs_sign_in:
         return None
     if request.endpoint == "signoffs.sign" and request.form.get("do") != "prepare":
-        return link(token) if saved else redirect(to_link, 303)  # The link has the same form.
+        return link(token) if saved else redirect(link_url, 303)  # The link has the same form.
     form = ResumeForm(formdata=None, next=get_return_path(), kept=saved.sealed() if saved else "")
     if saved:
-        return link_auth.send_code(opened, token, form)
-    return render_template(form.template, link=opened, token=token, form=form, is_unsent=True)
+        return link_auth.send_code(link_view, token, form)
+    return render_template(form.template, link=link_view, token=token, form=form, is_unsent=True)
 
 
 @public(bp, "/sign/<token>/resume", ("POST",))

@@ -48,8 +48,8 @@ def extend(round_id: str) -> ResponseReturnValue:
                     reason=form.reason.data or "",
                     shown=_parse_displayed_deadline(form.shown.data),
                 )
-                sentence = msg("Deadline extended. All eligible members will be notified.")
-                return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
+                message = msg("Deadline extended. All eligible members will be notified.")
+                return flash_and_redirect(message, "signoffs.show", round_id=round_id)
     form.shown.data = view.deadline.isoformat()
     page = render_template(
         "signoffs/extend.html", round=view, form=form, problems=form.problems, early=early, despite=despite
@@ -86,24 +86,24 @@ _BOARD_PARAMS: Final = ("q", "state", "category", "vote", "sort", "order")
 @shows_errors_on_status
 def remind(round_id: str) -> ResponseReturnValue:
     """Remind the selected members or, if ``all`` is posted, every member that has not answered."""
-    act, chosen = current_actor(), request.form.getlist("member")
+    act, selected = current_actor(), request.form.getlist("member")
     view = db.read(service.get_round, act, round_id=round_id)
-    if not chosen and not request.form.get("all"):
-        sentence: LazyMessage = msg("Select at least one member to remind.")
+    if not selected and not request.form.get("all"):
+        message: LazyMessage = msg("Select at least one member to remind.")
     else:
-        result = reminders.send_manual_reminders(act, round_id=round_id, member_ids=chosen or None)
-        sentence = _summarize_reminders(result)
+        result = reminders.send_manual_reminders(act, round_id=round_id, member_ids=selected or None)
+        message = _summarize_reminders(result)
     if request.form.get("back") == "board":
         board_params = {name: request.args[name] for name in _BOARD_PARAMS if name in request.args}
-        return flash_and_redirect(sentence, "desk.board", campaign_id=view.campaign_id, **board_params)
-    return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
+        return flash_and_redirect(message, "desk.board", campaign_id=view.campaign_id, **board_params)
+    return flash_and_redirect(message, "signoffs.show", round_id=round_id)
 
 
 def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
     """Summarize how many members were reminded and why others were skipped."""
-    recent, spent, alone = result.recent, result.spent, result.alone
+    recent, at_limit, no_recipient = result.recent, result.spent, result.alone
     summary = msg_plural("Reminder sent to %(n)s member.", "Reminders sent to %(n)s members.", result.sent)
-    others = (
+    details = (
         (
             recent,
             msg_plural(
@@ -113,22 +113,22 @@ def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
             ),
         ),
         (
-            spent,
+            at_limit,
             msg_plural(
                 "%(n)s member was skipped because it has reached the reminder limit.",
                 "%(n)s members were skipped because they have reached the reminder limit.",
-                spent,
+                at_limit,
             ),
         ),
         (
-            alone,
+            no_recipient,
             msg_plural(
                 "%(n)s member was skipped because it has no signer or company admin.",
                 "%(n)s members were skipped because they have no signer or company admin.",
-                alone,
+                no_recipient,
             ),
         ),
     )
-    for detail in (detail for count, detail in others if count):
+    for detail in (detail for count, detail in details if count):
         summary = msg("%(first)s %(second)s", first=summary, second=detail)
     return summary

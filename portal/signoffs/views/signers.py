@@ -48,13 +48,13 @@ def request_signer(
     signer = db.read(overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id)
     uses: list[LazyMessage] = []
     if is_valid := form.validate_on_submit():
-        where = {"letter_id": signer.stage.letter_id, "member_id": member_id}
-        uses = db.read(overview.describe_address_uses, act, email=form.email.data.strip(), **where)
+        target = {"letter_id": signer.stage.letter_id, "member_id": member_id}
+        uses = db.read(overview.describe_address_uses, act, email=form.email.data.strip(), **target)
     if uses and form.checked.raw_data and form.checked.data != form.email.data:
         form.checked.data = form.email.data
     elif is_valid:
         with form.catch_errors(PortalError, inline=False):
-            sent = db.run(
+            new_request = db.run(
                 requests.request_signature,
                 form.verify_step_up() if signer.needs_step_up else act,
                 letter_id=signer.stage.letter_id,
@@ -65,9 +65,9 @@ def request_signer(
                 message=signer.request.message if signer.request else "",
                 about=form.about,
             )
-            for sentence in uses:
-                flash_message(sentence)
-            return _return_to_status(signer.stage, msg("Request sent to %(email)s.", email=sent.email))
+            for message in uses:
+                flash_message(message)
+            return _return_to_status(signer.stage, msg("Request sent to %(email)s.", email=new_request.email))
     back = _get_return_path(signer.stage)
     page = render_template(
         "signoffs/request_signer.html", signer=signer, form=form, problems=form.problems, uses=uses, back=back
@@ -80,7 +80,7 @@ def request_signer(
 def resend(
     round_id: str | None = None, member_id: str = "", letter_id: str | None = None
 ) -> ResponseReturnValue:
-    """End the signer's links and sessions, and send a new link: the remedy for one that was forwarded."""
+    """End the signer's links and sessions, and send a new link, for example if one was forwarded."""
     act = current_actor()
     stage = db.read(
         overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id
@@ -100,31 +100,31 @@ def send_link(letter_id: str, member_id: str) -> ResponseReturnValue:
     act = current_actor()
     stage = db.read(overview.get_signer, act, round_id=None, letter_id=letter_id, member_id=member_id).stage
     try:
-        sent = db.run(reminders.send_link, act, letter_id=letter_id, member_id=member_id)
+        follow_up = db.run(reminders.send_link, act, letter_id=letter_id, member_id=member_id)
     except Conflict as error:
         flash_problem(error.sentence)
         return redirect(_get_return_path(stage), 303)
-    return _return_to_status(stage, _describe(sent))
+    return _return_to_status(stage, _describe_follow_up(follow_up))
 
 
-def _describe(sent: reminders.FollowUp) -> LazyMessage:
-    if sent.email is None:
+def _describe_follow_up(result: reminders.FollowUp) -> LazyMessage:
+    if result.email is None:
         return msg("A reminder is on its way to the company.")
-    if sent.was_locked:
-        return msg("A new link is on its way to %(email)s. It replaces the locked link.", email=sent.email)
-    if sent.reminder.sent:
-        return msg("A reminder with a new link is on its way to %(email)s.", email=sent.email)
-    if sent.reminder.spent:
+    if result.was_locked:
+        return msg("A new link is on its way to %(email)s. It replaces the locked link.", email=result.email)
+    if result.reminder.sent:
+        return msg("A reminder with a new link is on its way to %(email)s.", email=result.email)
+    if result.reminder.spent:
         return msg(
             "The reminder limit has been reached, so the original request is on its way to %(email)s again, "
             "with a new link.",
-            email=sent.email,
+            email=result.email,
         )
-    return msg("A new link is on its way to %(email)s.", email=sent.email)
+    return msg("A new link is on its way to %(email)s.", email=result.email)
 
 
 def _get_return_path(stage: Stage) -> str:
-    """Return the page of Status that the user came from (the ``back`` argument), or else its first."""
+    """Return the Status URL that the user came from (the ``back`` argument), or else its first page."""
     if back := validate_local_path(request.args.get("back")):
         return back
     if stage.round is None:

@@ -64,7 +64,7 @@ def void_approval(
     reason = " ".join(reason.split())
     if error := (check_text(reason, MAX_REASON) if reason else msg("Enter a reason.")):
         raise ValidationError([FieldError("reason", error)])
-    new = NewSignoff(
+    signoff = NewSignoff(
         round=view,
         line=session.get_one(RollEntry, (round_id, approval.member_id)),
         decision=Decision.withdraw,
@@ -73,7 +73,7 @@ def void_approval(
         reason=reason,
         evidence={"voided": {"id": approval.id, "digest": approval.digest}},
     )
-    receipt = record_signoff(session, act, new)
+    receipt = record_signoff(session, act, signoff)
     log.append(session, act, VOID_LOG_KIND, approval.id, {"round": round_id, "act": receipt.digest})
     _notify(session, act, view, approval, reason)  # First, because a revoked signer receives no email.
     if approval.recorded is None:
@@ -218,6 +218,6 @@ def _list_signer_changes(
             if request["id"] in revoked:
                 yield SignerChange(approval, DepartureKind.removed)
             continue
-        own = departures.get((approval.member_id, evidence["person"]["id"]), ())
-        if later := [departure for departure in own if departure.at >= approval.at]:
+        signer_departures = departures.get((approval.member_id, evidence["person"]["id"]), ())
+        if later := [departure for departure in signer_departures if departure.at >= approval.at]:
             yield SignerChange(approval, later[0].kind, later[0].reason)
