@@ -68,8 +68,8 @@ class PersonHit:
 class SearchResultGroup:
     """One page of the results of one kind, best match first.
 
-    ``more`` means that the total exceeds ``found``. ``campaigns`` and ``companies`` map ids to the titles and
-    names of the hits' owners.
+    ``found`` counts the matches on all pages, and ``more`` means that the true total is higher. ``campaigns``
+    and ``companies`` map ids to the titles and names of the hits' owners.
     """
 
     kind: SearchKind
@@ -96,8 +96,8 @@ def check_search_text(text: str) -> LazyMessage | None:
     words = normalization.parse_search_query(text)
     if not words:
         return msg("Include at least one letter or number.")
-    written = [word[0] for word in words]
-    if all(len(term) == 1 for term in written) and not any(bigram_index.is_kanji(term) for term in written):
+    terms = [word[0] for word in words]
+    if all(len(term) == 1 for term in terms) and not any(bigram_index.is_kanji(term) for term in terms):
         return msg("Enter at least two characters or one kanji.")
     return None
 
@@ -114,7 +114,7 @@ def search_all(
     """Search for *text* in what the actor may see. Return *few* of each kind, or a page of one *kind*."""
     require_permission(act, Permission.search_use)
     words = normalization.parse_search_query(text)
-    first, number = (0, few) if kind is None else ((page - 1) * SEARCH_PAGE_SIZE, SEARCH_PAGE_SIZE)
+    offset, limit = (0, few) if kind is None else ((page - 1) * SEARCH_PAGE_SIZE, SEARCH_PAGE_SIZE)
     finders: dict[SearchKind, Finder] = {
         SearchKind.campaigns: _search_campaigns,
         SearchKind.letters: _search_letters,
@@ -124,7 +124,7 @@ def search_all(
         SearchKind.exhibits: _search_exhibits,
     }
     groups = [
-        finders[candidate](session, act, words, first, number)
+        finders[candidate](session, act, words, offset, limit)
         for candidate in SearchKind
         if kind in {None, candidate}
     ]
@@ -208,8 +208,8 @@ def _search_people(
         if normalization.matches_search(text, words):
             signers[signer.id] = (signer, text)
     users = identity.get_people(session, texts).values() if signers else ()
-    seated = {address_key(user.email) for user in users}
-    texts |= {key: text for key, (signer, text) in signers.items() if address_key(signer.email) not in seated}
+    emails = {address_key(user.email) for user in users}
+    texts |= {key: text for key, (signer, text) in signers.items() if address_key(signer.email) not in emails}
     order = _rank_ids(texts, words)[first : first + number]
     hits: dict[str, PersonHit | RequestedPerson] = {key: signers[key][0] for key in order if key in signers}
     companies = members.member_names(session, {signers[key][0].member_id or "" for key in hits} - {""})
@@ -272,15 +272,15 @@ def _suggest_names(session: Session, act: Actor, text: str) -> tuple[Mapping[str
 def find_similar_texts(
     text: str, kept: Mapping[tuple[SearchKind, str], str], *, most: int = 3
 ) -> Sequence[tuple[SearchKind, str]]:
-    """Return the keys of the normalized texts that best match *text* by spelling or sound, best first."""
+    """Return the keys in *kept* (normalized texts) closest to *text* in spelling or sound, best first."""
     forms = {" ".join(normalization.to_written_forms(text)), " ".join(normalization.to_phonetic_forms(text))}
     scores: dict[tuple[SearchKind, str], float] = {}
     for form in forms:
         if len(form) < 3:
             continue
-        longer = {key: candidate for key, candidate in kept.items() if len(candidate) >= len(form) - 1}
+        candidates = {key: candidate for key, candidate in kept.items() if len(candidate) >= len(form) - 1}
         for _candidate, score, key in process.extract(
-            form, longer, scorer=fuzz.partial_ratio, score_cutoff=_MIN_SIMILARITY, limit=most
+            form, candidates, scorer=fuzz.partial_ratio, score_cutoff=_MIN_SIMILARITY, limit=most
         ):
             scores[key] = max(score, scores.get(key, 0.0))
     return sorted(scores, key=lambda key: (-scores[key], kept[key]))[:most]
@@ -288,12 +288,13 @@ def find_similar_texts(
 
 def select_top_hits(results: GlobalSearchResults, most: int) -> Iterable[tuple[SearchResultGroup, Any]]:
     """Return the first *most* hits, taken round-robin so that no kind crowds out the others."""
-    turns = [
-        (rank, number, group, hit)
-        for number, group in enumerate(results.groups)
+    entries = [
+        (rank, group_index, group, hit)
+        for group_index, group in enumerate(results.groups)
         for rank, hit in enumerate(group.hits)
     ]
-    chosen = sorted(turns, key=lambda turn: turn[:2])[:most]
+    top_entries = sorted(entries, key=lambda entry: entry[:2])[:most]
     return [
-        (group, hit) for _rank, _number, group, hit in sorted(chosen, key=lambda turn: (turn[1], turn[0]))
+        (group, hit)
+        for _rank, _group_index, group, hit in sorted(top_entries, key=lambda entry: (entry[1], entry[0]))
     ]

@@ -17,7 +17,7 @@ from portal.signoffs.sign_on.lifecycle import list_applicants
 def list_signers(
     session: Session, act: Actor, *, member_ids: Collection[str] | None = None
 ) -> tuple[RequestedPerson, ...]:
-    """Return those who were asked for these members, newest first. A member's own users get nothing.
+    """Return the people asked to act for these members, newest first. A member's own users get nothing.
 
     Without *member_ids*, return everyone, including those who are only on the list of an unsent letter or
     have asked to sign through a sign-on link.
@@ -27,10 +27,10 @@ def list_signers(
     people = list_requested_people(session, member_ids)
     if member_ids is None:
         people += [*list_planned_people(session), *list_applicants(session)]
-    unique: dict[tuple[str, str, str | None], RequestedPerson] = {}
-    requested = {(person.name, address_key(person.email)) for person in people if person.sent_at}
+    unique_people: dict[tuple[str, str, str | None], RequestedPerson] = {}
+    requested_identities = {(person.name, address_key(person.email)) for person in people if person.sent_at}
     for person in people:
         identity = (person.name, address_key(person.email))
-        if person.sent_at or identity not in requested:
-            unique.setdefault((*identity, person.member_id), person)
-    return tuple(unique.values())
+        if person.sent_at or identity not in requested_identities:
+            unique_people.setdefault((*identity, person.member_id), person)
+    return tuple(unique_people.values())

@@ -31,7 +31,7 @@ from portal.works.stats import WorksStatistics
 
 @dataclass(frozen=True)
 class CategoryCounts:
-    """A category's member counts: approved, answered otherwise, unanswered and not taking part."""
+    """A category's member counts: approved, answered otherwise, unanswered and not taking part (``out``)."""
 
     category: str
     approved: int
@@ -59,7 +59,7 @@ class CampaignStats:
     """The statistics of a campaign.
 
     ``bases`` counts the participating members by country. ``reached`` holds the start time of each stage that
-    the campaign has been in.
+    the campaign has been in. ``happenings`` are the events on its timeline.
     """
 
     campaign: CampaignView
@@ -78,35 +78,35 @@ def collect_campaign_stats(session: Session, act: Actor, campaign_id: str) -> Ca
     campaign = campaigns.get_campaign(session, act, campaign_id)
     letter = progress.get_current_letter(session, act, campaign_id)
     rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
-    current = next((round_ for round_ in rounds if letter and round_.letter_id == letter.id), None)
+    current_round = next((round_ for round_ in rounds if letter and round_.letter_id == letter.id), None)
     participants = campaigns.list_participants(session, campaign_id)
     registry = {
         member.member_id: member
         for member in members.roll_members(session, [member.member_id for member in participants])
     }
-    bases = Counter(
+    country_counts = Counter(
         registry[participant.member_id].country
         for participant in participants
         if participant.state == "joined"
     )
-    reached = timeline.get_stage_start_times(session, act, campaign)
+    stage_starts = timeline.get_stage_start_times(session, act, campaign)
     return CampaignStats(
         campaign=campaign,
         letter=letter,
-        vote=get_vote_stats(session, act, current) if current else None,
-        categories=_count_by_category(session, act, participants, registry, current),
+        vote=get_vote_stats(session, act, current_round) if current_round else None,
+        categories=_count_by_category(session, act, participants, registry, current_round),
         works=stats.campaign_works_stats(session, campaign_id),
-        bases={country: n for country, n in bases.items() if country},
-        reached=reached,
+        bases={country: n for country, n in country_counts.items() if country},
+        reached=stage_starts,
         happenings=_list_events(session, act, campaign, participants, rounds),
     )
 
 
 def get_vote_stats(session: Session, act: Actor, round_: signoffs.RoundView) -> VoteStats:
     """Return a round's tally and its approvals over time. The caller must check access."""
-    _, best = tally.evaluate_prospects(session, round_.id, act.at)
+    _, best_case = tally.evaluate_prospects(session, round_.id, act.at)
     verdict = tally.get_displayed_verdict(session, round_, act.at)
-    return VoteStats(round_, verdict, best, tally.get_approval_timeline(session, round_.id, act.at))
+    return VoteStats(round_, verdict, best_case, tally.get_approval_timeline(session, round_.id, act.at))
 
 
 def _count_by_category(
@@ -117,20 +117,20 @@ def _count_by_category(
     round_: signoffs.RoundView | None,
 ) -> tuple[CategoryCounts, ...]:
     """Count the invited members by their category on the roll, else in the registry. Largest first."""
-    current = tally.current_signoffs(session, round_.id, round_.displayed_at(act.at)) if round_ else {}
-    frozen = (
+    answers = tally.current_signoffs(session, round_.id, round_.displayed_at(act.at)) if round_ else {}
+    roll_categories = (
         {line.member_id: line.category for line in signoffs.get_roll(session, round_.id)} if round_ else {}
     )
     counts: dict[str, Counter[str]] = {}
     for participant in participants:
-        category = frozen.get(participant.member_id) or registry[participant.member_id].category
-        signoff = current.get(participant.member_id)
+        category = roll_categories.get(participant.member_id) or registry[participant.member_id].category
+        signoff = answers.get(participant.member_id)
         if signoff is not None:
-            part = "approved" if signoff.approves else "other"
+            bucket = "approved" if signoff.approves else "other"
         else:
-            asked_now = participant.member_id in frozen or not frozen
-            part = "unanswered" if asked_now and participant.state not in {"declined", "left"} else "out"
-        counts.setdefault(category, Counter())[part] += 1
+            is_eligible = participant.member_id in roll_categories or not roll_categories
+            bucket = "unanswered" if is_eligible and participant.state not in {"declined", "left"} else "out"
+        counts.setdefault(category, Counter())[bucket] += 1
     lines = [
         CategoryCounts(category, counter["approved"], counter["other"], counter["unanswered"], counter["out"])
         for category, counter in counts.items()

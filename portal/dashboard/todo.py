@@ -55,7 +55,10 @@ class TodoItem:
 
 @dataclass(frozen=True)
 class CampaignTodos:
-    """A campaign's pending tasks. ``until`` is the deadline of its open round, if there is one."""
+    """A campaign's pending tasks: the ``next`` step, and the others in ``beside``.
+
+    ``until`` is the deadline of its open round, if there is one.
+    """
 
     board: CampaignStatus
     next: TodoItem | None
@@ -77,17 +80,17 @@ def get_campaign_todos(
     *today* is the date in the association's time zone. It defaults to the date in UTC.
     """
     step = get_next_step(board)
-    others = tuple(_list_other_todos(session, act, board, today or act.at.date()))
-    if board.issue is not None and (send := _build_send_todo(board.issue)) in others:
-        step, others = send, tuple(item for item in others if item != send)
-    everything = ((step,) if step else ()) + others
+    other_todos = tuple(_list_other_todos(session, act, board, today or act.at.date()))
+    if board.issue is not None and (send_todo := _build_send_todo(board.issue)) in other_todos:
+        step, other_todos = send_todo, tuple(item for item in other_todos if item != send_todo)
+    all_items = ((step,) if step else ()) + other_todos
     is_open = board.round is not None and board.round.state == "open"
     return CampaignTodos(
         board=board,
         next=step,
-        beside=others,
+        beside=other_todos,
         until=board.round.deadline if board.round is not None and is_open else None,
-        mine=any(act.may(item.permission) for item in everything),
+        mine=any(act.may(item.permission) for item in all_items),
     )
 
 
@@ -108,14 +111,14 @@ def list_invitation_todos(session: Session, act: Actor) -> tuple[members.Invitat
 def list_general_todos(session: Session, act: Actor) -> tuple[TodoItem, ...]:
     """Return the actor's pending tasks outside campaigns: claims of authority to verify."""
     items = []
-    if act.may(Permission.authority_verify) and (waiting := _query_general(session)[0].claims):
-        sentence = msg_plural(
+    if act.may(Permission.authority_verify) and (claim_count := _query_general(session)[0].claims):
+        message = msg_plural(
             "%(n)s request to verify signing authority is pending.",
             "%(n)s requests to verify signing authority are pending.",
-            waiting,
+            claim_count,
         )
         label = msg("Review requests")
-        items.append(TodoItem(sentence, "members.authorities", {}, label, Permission.authority_verify))
+        items.append(TodoItem(message, "members.authorities", {}, label, Permission.authority_verify))
     return tuple(items)
 
 
@@ -147,30 +150,30 @@ def get_next_step(board: CampaignStatus) -> TodoItem | None:
     if board.round is not None and board.round.leads_to_letter:
         return _get_signing_step(board, board.round)
     if board.circulation is not None:
-        sentence = msg("Send the letter for signature once the comments are in.")
+        message = msg("Send the letter for signature once the comments are in.")
     elif board.round is not None:
-        sentence = msg("The letter must be sent for signature again.")
+        message = msg("The letter must be sent for signature again.")
     else:
-        sentence = msg("The letter has not been sent to members yet.")
+        message = msg("The letter has not been sent to members yet.")
     values = {"letter_id": board.letter.id}
-    return TodoItem(sentence, "sending.review", values, msg("Review and send"), Permission.round_open)
+    return TodoItem(message, "sending.review", values, msg("Review and send"), Permission.round_open)
 
 
-def _get_signing_step(board: CampaignStatus, round_: signoffs.RoundView) -> TodoItem | None:
+def _get_signing_step(status: CampaignStatus, round_: signoffs.RoundView) -> TodoItem | None:
     """Return the next step for a letter that has been sent: close signing, countersign or issue."""
     values = {"round_id": round_.id}
-    if board.stage is LetterStage.signing:
+    if status.stage is LetterStage.signing:
         if not (
-            board.verdict
-            and board.verdict.is_certain
+            status.verdict
+            and status.verdict.is_certain
             and (round_.has_minimum or round_.collects_late_signatures)
         ):
             return None
         if round_.collects_late_signatures:
-            sentence, label = msg("New signatures are ready to be added"), msg("Review and countersign")
-            return TodoItem(sentence, "signoffs.show", values, label, Permission.countersignature_place)
-        sentence = msg("Enough companies have signed.")
-        return TodoItem(sentence, "signoffs.show", values, msg("View status"), Permission.round_close)
+            message, label = msg("New signatures are ready to be added"), msg("Review and countersign")
+            return TodoItem(message, "signoffs.show", values, label, Permission.countersignature_place)
+        message = msg("Enough companies have signed.")
+        return TodoItem(message, "signoffs.show", values, msg("View status"), Permission.round_close)
     if round_.countersigning is None or round_.countersigning.state == "open":
         return TodoItem(
             msg("The letter is awaiting an officer’s countersignature."),
@@ -189,9 +192,9 @@ def _get_signing_step(board: CampaignStatus, round_: signoffs.RoundView) -> Todo
 
 
 def _build_campaign_todo(
-    board: CampaignStatus, sentence: LazyMessage, endpoint: str, label: LazyMessage, permission: Permission
+    status: CampaignStatus, message: LazyMessage, endpoint: str, label: LazyMessage, permission: Permission
 ) -> TodoItem:
-    return TodoItem(sentence, endpoint, {"campaign_id": board.campaign.id}, label, permission)
+    return TodoItem(message, endpoint, {"campaign_id": status.campaign.id}, label, permission)
 
 
 @db.prepared_query
@@ -207,22 +210,24 @@ def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Execut
     )
 
 
-def _list_other_todos(session: Session, act: Actor, board: CampaignStatus, today: date) -> Iterable[TodoItem]:
+def _list_other_todos(
+    session: Session, act: Actor, status: CampaignStatus, today: date
+) -> Iterable[TodoItem]:
     """Yield the other tasks: works lists, claims, comments, legal review, reservations, correspondence."""
     [pending] = _query_pending(
         session,
-        board.campaign.id,
-        board.letter.id if board.letter else "",
-        board.round.id if board.round else "",
+        status.campaign.id,
+        status.letter.id if status.letter else "",
+        status.round.id if status.round else "",
     )
-    can_change = board.issue is None and board.stage is not LetterStage.discarded
+    can_change = status.issue is None and status.stage is not LetterStage.discarded
     if can_change:
-        yield from _list_works_todos(board, pending.lists)
-    if can_change and board.letter is not None and board.letter.latest is not None:
-        yield from _list_discussion_todos(act, board.letter.id, pending.comments)
+        yield from _list_works_todos(status, pending.lists)
+    if can_change and status.letter is not None and status.letter.latest is not None:
+        yield from _list_discussion_todos(act, status.letter.id, pending.comments)
     if act.may(Permission.comment_moderate) and (held_count := pending.holds):
         yield _build_campaign_todo(
-            board,
+            status,
             msg_plural(
                 "%(n)s item is awaiting review by counsel.",
                 "%(n)s items are awaiting review by counsel.",
@@ -232,11 +237,11 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus, today
             msg("View items awaiting review"),
             Permission.wording_clear,
         )
-    if can_change and board.round is not None and board.round.leads_to_letter:
-        yield from _list_reservation_todos(session, act, board.round.id)
+    if can_change and status.round is not None and status.round.leads_to_letter:
+        yield from _list_reservation_todos(session, act, status.round.id)
         if pending.has_offline_answers:
-            yield from _list_offline_answer_todos(session, act, board.round)
-    if board.round is not None and pending.sign_on_requests:
+            yield from _list_offline_answer_todos(session, act, status.round)
+    if status.round is not None and pending.sign_on_requests:
         yield TodoItem(
             msg_plural(
                 "%(n)s request to sign is waiting for review.",
@@ -244,37 +249,37 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus, today
                 pending.sign_on_requests,
             ),
             "signoffs.show",
-            {"round_id": board.round.id, "_anchor": "sign-on-requests"},
+            {"round_id": status.round.id, "_anchor": "sign-on-requests"},
             msg("Review requests"),
             Permission.round_change,
         )
     if pending.has_correspondence:
-        yield from _list_correspondence_todos(session, act, board, today)
-        yield from _list_supplement_todos(session, act, board)
+        yield from _list_correspondence_todos(session, act, status, today)
+        yield from _list_supplement_todos(session, act, status)
 
 
-def _list_works_todos(board: CampaignStatus, waiting: int) -> Iterable[TodoItem]:
-    """Yield the tasks for the works lists that are *waiting* to be accepted, and for ownership claims."""
-    if waiting:
+def _list_works_todos(status: CampaignStatus, list_count: int) -> Iterable[TodoItem]:
+    """Yield the tasks for the *list_count* works lists that await acceptance, and for ownership claims."""
+    if list_count:
         review = _build_campaign_todo(
-            board,
+            status,
             msg_plural(
                 "%(n)s works list is waiting to be accepted.",
                 "%(n)s works lists are waiting to be accepted.",
-                waiting,
+                list_count,
             ),
             "works.show",
             msg("View works lists"),
             Permission.works_accept,
         )
         yield replace(review, optional=True)
-    if board.claims:
+    if status.claims:
         yield _build_campaign_todo(
-            board,
+            status,
             msg_plural(
                 "Ownership of %(n)s work is unresolved.",
                 "Ownership of %(n)s works is unresolved.",
-                board.claims,
+                status.claims,
             ),
             "works.claims",
             msg("View ownership claims"),
@@ -284,12 +289,12 @@ def _list_works_todos(board: CampaignStatus, waiting: int) -> Iterable[TodoItem]
 
 def _list_reservation_todos(session: Session, act: Actor, round_id: str) -> Iterable[TodoItem]:
     """Yield a task for the reservations that have no reply."""
-    if unanswered := tally.count_open_reservations(session, round_id, act.at):
+    if open_count := tally.count_open_reservations(session, round_id, act.at):
         yield TodoItem(
             msg_plural(
                 "%(n)s reservation needs a reply.",
                 "%(n)s reservations need a reply.",
-                unanswered,
+                open_count,
             ),
             "signoffs.show",
             {"round_id": round_id, "_anchor": "reservations"},
@@ -319,16 +324,16 @@ def _list_offline_answer_todos(
 ) -> Iterable[TodoItem]:
     """Yield a task for offline answers that a colleague recorded and a second person must confirm."""
     answers = list_offline_answers(session, act, round_id=round_.id)
-    waiting = sum(
+    pending_count = sum(
         answer.state == "waiting" and answer.person_id != act.person_id and answer.is_in_time(round_, act.at)
         for answer in answers
     )
-    if waiting:
+    if pending_count:
         yield TodoItem(
             msg_plural(
                 "%(n)s offline answer needs confirmation.",
                 "%(n)s offline answers need confirmation.",
-                waiting,
+                pending_count,
             ),
             "signoffs.heard",
             {"round_id": round_.id},
@@ -338,14 +343,14 @@ def _list_offline_answer_todos(
 
 
 def _list_correspondence_todos(
-    session: Session, act: Actor, board: CampaignStatus, today: date
+    session: Session, act: Actor, status: CampaignStatus, today: date
 ) -> Iterable[TodoItem]:
-    overview = correspondence.get_correspondence(session, act, campaign_id=board.campaign.id, today=today)
+    overview = correspondence.get_correspondence(session, act, campaign_id=status.campaign.id, today=today)
     endpoint, label = "correspondence.index", msg("View enquiries")
     open_count = sum(inquiry.state == "open" for inquiry in overview.inquiries)
     if open_count:
         yield _build_campaign_todo(
-            board,
+            status,
             msg_plural(
                 "%(n)s enquiry from a member needs to be forwarded.",
                 "%(n)s enquiries from members need to be forwarded.",
@@ -361,16 +366,16 @@ def _list_correspondence_todos(
         reference = entry.issue.reference
         yield from _list_delivery_todos(session, entry)
         yield from _list_withdrawal_todos(session, entry.issue)
-        if overdue := sum(demand.overdue for demand in entry.demands):
-            sentence = msg_plural(
+        if overdue_count := sum(demand.overdue for demand in entry.demands):
+            message = msg_plural(
                 "The deadline for %(n)s demand in %(reference)s has passed.",
                 "The deadlines for %(n)s demands in %(reference)s have passed.",
-                overdue,
+                overdue_count,
                 reference=reference,
             )
             yield replace(
                 _build_campaign_todo(
-                    board, sentence, endpoint, msg("View demands"), Permission.response_record
+                    status, message, endpoint, msg("View demands"), Permission.response_record
                 ),
                 overdue=True,
             )
@@ -378,16 +383,16 @@ def _list_correspondence_todos(
 
 def _list_delivery_todos(session: Session, entry: IssueCorrespondence) -> Iterable[TodoItem]:
     """Yield a task for a failed delivery that was not retried, or for an unsent letter or statement."""
-    send = _build_send_todo(entry.issue)
+    send_todo = _build_send_todo(entry.issue)
     if entry.failures:
-        sentence = msg(
+        message = msg(
             "%(reference)s could not be delivered to %(address)s.",
             reference=entry.issue.reference,
             address=entry.failures[-1].to_text,
         )
-        yield replace(send, sentence=sentence)
+        yield replace(send_todo, sentence=message)
     elif entry.needs_sending or _needs_publishing(session, entry.issue):
-        yield send
+        yield send_todo
 
 
 def _needs_publishing(session: Session, issue: IssueView) -> bool:
@@ -421,7 +426,7 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
         status = get_letter_status(session, act, board.campaign, letter)
         if status.issue is not None or find_letter_withdrawal(session, letter.id, with_reason=False):
             continue
-        sentence = msg(
+        message = msg(
             "Supplement to %(reference)s: %(stage)s",
             reference=letter.supplements.reference,
             stage=status.stage.label,
@@ -431,26 +436,26 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
             and status.round.collects_late_signatures
             and status.round.state == "lapsed"
         ):
-            continue  # Nobody signed, and Add signers starts again.
+            continue  # Nobody signed; the "Add signers" button starts over.
         if (step := get_next_step(status)) and act.may(step.permission):
-            yield step if status.stage is LetterStage.signing else replace(step, sentence=sentence)
+            yield step if status.stage is LetterStage.signing else replace(step, sentence=message)
         elif status.round is not None:
             values = {"round_id": status.round.id}
             yield TodoItem(
-                sentence, "signoffs.show", values, msg("View status"), Permission.round_read, optional=True
+                message, "signoffs.show", values, msg("View status"), Permission.round_read, optional=True
             )
 
 
 def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoItem]:
     """Yield a task for members that withdrew from the issued letter, until a supplement records it."""
-    if withdrawn := supplements.list_unrecorded_withdrawals(session, issue):
+    if withdrawals := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
                 "%(n)s member has withdrawn its signature from %(reference)s since the reference number "
                 "was assigned.",
                 "%(n)s members have withdrawn their signatures from %(reference)s since the reference "
                 "number was assigned.",
-                len(withdrawn),
+                len(withdrawals),
                 reference=issue.reference,
             ),
             "letters.show",

@@ -27,10 +27,10 @@ from portal.signoffs.offline.queries import get_offline_answer
 UrlArguments = Mapping[str, Any]
 
 
-def _require_own_reservation(session: Session, act: Actor, parts: UrlArguments) -> None:
-    ballot = signoffs.get_ballot(session, act, round_id=parts["round_id"])
+def _require_own_reservation(session: Session, act: Actor, url_args: UrlArguments) -> None:
+    ballot = signoffs.get_ballot(session, act, round_id=url_args["round_id"])
     own_ids = [signoff.reservation.id for signoff in ballot.acts if signoff.reservation is not None]
-    if parts["reservation_id"] not in own_ids:
+    if url_args["reservation_id"] not in own_ids:
         raise NotFound
 
 
@@ -57,9 +57,9 @@ _LOOKUPS: Final[Mapping[str, Callable[[Session, Actor, UrlArguments], object]]] 
 
 def can_see_objects(session: Session, act: Actor, *, parts: UrlArguments) -> bool:
     """Return True if the actor may view every object that the URL arguments *parts* refer to."""
-    named = [name for name in parts if name.endswith("_id")]
+    id_names = [name for name in parts if name.endswith("_id")]
     try:
-        for name in named:
+        for name in id_names:
             if name not in _LOOKUPS:
                 return False
             _LOOKUPS[name](session, act, parts)

@@ -183,7 +183,7 @@ class Database:
 
         return engine
 
-    def _postgres_engine(self, limits: DatabaseTimeouts) -> Engine:
+    def _postgres_engine(self, timeouts: DatabaseTimeouts) -> Engine:
         POSTGRES.require_installed()
         url_params = sa.make_url(self.url).query
         keepalives = {name: value for name, value in _TCP_KEEPALIVE.items() if name not in url_params}
@@ -192,7 +192,7 @@ class Database:
         # Set the timeouts here, not in the URL, where a connection pooler would reject them.
         @event.listens_for(engine, "connect")
         def _connect(connection: Any, _record: ConnectionPoolEntry) -> None:
-            connection.execute(limits.sql())
+            connection.execute(timeouts.sql())
             connection.commit()
 
         @event.listens_for(engine, "checkin")
@@ -202,9 +202,9 @@ class Database:
         @event.listens_for(engine, "checkout")
         def _on_checkout(connection: Any, record: ConnectionPoolEntry, _proxy: object) -> None:
             now = time.monotonic()
-            since = min(record.info.get("idle since", now), self._pinged_at)
+            idle_since = min(record.info.get("idle since", now), self._pinged_at)
             try:
-                if now - since > _PRE_PING_INTERVAL or _has_pending_input(connection):
+                if now - idle_since > _PRE_PING_INTERVAL or _has_pending_input(connection):
                     self._ping(connection)
             except engine.dialect.loaded_dbapi.Error as error:
                 raise InvalidatePoolError from error  # The pool reconnects transparently.

@@ -74,7 +74,7 @@ def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concat
 
 
 def prime_query(session: Session, query: Callable[..., T], *args: Hashable, result: T) -> None:
-    """Give the `cached_query` *query* a *result* for these positional *args*, which another query implied."""
+    """Cache a *result*, known from another query, for the `cached_query` *query* with positional *args*."""
     if isinstance(session, ReadOnlySession):
         session.answers.setdefault((inspect.unwrap(query), args), result)
 

@@ -101,8 +101,8 @@ def prime_rows(session: Session, model: type[M], rows: Iterable[Any]) -> None:
     table = model.__table__
     for row in rows:
         key = tuple(getattr(row, column.name) for column in table.primary_key)
-        found: Sequence[Any] = [row]
-        prime_query(session, _fetch_by_key, table, key, result=found)
+        result_rows: Sequence[Any] = [row]
+        prime_query(session, _fetch_by_key, table, key, result=result_rows)
 
 
 def get_rows(session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) -> Sequence[M]:
@@ -113,10 +113,10 @@ def get_rows(session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) 
 
 def _select_by_keys(table: sa.FromClause, count: int) -> sa.Executable:
     """Use UNION ALL: SQLite scans the whole table for ``(a, b) IN …``, and PostgreSQL may for OR."""
-    parts = list(enumerate(table.primary_key))
+    columns = list(enumerate(table.primary_key))
     return sa.union_all(
         *(
-            table.select().where(*(column == sa.bindparam(f"key_{n}_{index}") for index, column in parts))
+            table.select().where(*(column == sa.bindparam(f"key_{n}_{index}") for index, column in columns))
             for n in range(count)
         )
     )
@@ -270,5 +270,5 @@ def _wrap_driver_error(connection: sa.Connection, sql: str, error: Any) -> Excep
         connection.invalidate(error)
         connection.engine.dispose()
     driver = connection.dialect.loaded_dbapi
-    matching = (kind for kind in _ERROR_CLASSES if isinstance(error, getattr(driver, kind.__name__)))
-    return next(matching, exc.DBAPIError)(sql, None, error)
+    wrappers = (kind for kind in _ERROR_CLASSES if isinstance(error, getattr(driver, kind.__name__)))
+    return next(wrappers, exc.DBAPIError)(sql, None, error)

@@ -67,18 +67,18 @@ def _translate_errors(*, writing: bool) -> Iterator[None]:
     try:
         yield
     except DBAPIError as error:
-        state = getattr(error.orig, "sqlstate", "")
-        if state in _TIMEOUT_STATES:
+        sqlstate = getattr(error.orig, "sqlstate", "")
+        if sqlstate in _TIMEOUT_STATES:
             raise DatabaseBusyError from error
-        if state == _DISK_FULL or getattr(error.orig, "sqlite_errorname", "") == "SQLITE_FULL":
+        if sqlstate == _DISK_FULL or getattr(error.orig, "sqlite_errorname", "") == "SQLITE_FULL":
             _log.error("The database disk is full.")
             raise DatabaseBusyError(_DISK_FULL_MESSAGE) from error
-        silent = state is None and isinstance(error, OperationalError | InterfaceError)
+        is_unresponsive = sqlstate is None and isinstance(error, OperationalError | InterfaceError)
         if (
-            silent
-            or (state or "")[:2] == "08"
-            or state in _SERVER_DOWN_STATES
-            or (writing and state == _READ_ONLY_STATE)
+            is_unresponsive
+            or (sqlstate or "")[:2] == "08"
+            or sqlstate in _SERVER_DOWN_STATES
+            or (writing and sqlstate == _READ_ONLY_STATE)
         ):
             _log.warning("The database is unavailable: %s", error.orig)
             raise DatabaseUnreachableError from error
@@ -120,8 +120,8 @@ def _is_race_error(error: DBAPIError) -> bool:
             name in _SQLITE_UNIQUE_ERRORS
             or getattr(error.orig, "sqlstate", None) == _POSTGRES_UNIQUE_VIOLATION
         )
-    state = getattr(error.orig, "sqlstate", None)
-    return state in _LOST_RACE_STATES or _SQLITE_LOCKED in str(error.orig)
+    sqlstate = getattr(error.orig, "sqlstate", None)
+    return sqlstate in _LOST_RACE_STATES or _SQLITE_LOCKED in str(error.orig)
 
 
 _observer: Callable[[Callable[..., Any], str], None] | None = None
@@ -175,11 +175,11 @@ _guard: ContextVar[Callable[[Session, Actor], None] | None] = ContextVar("rensho
 @contextmanager
 def guard_use_cases(guard: Callable[[Session, Actor], None] | None) -> Iterator[None]:
     """Make every `run` in the block call *guard* first, in the same transaction. None suspends the guard."""
-    before = _guard.set(guard)
+    token = _guard.set(guard)
     try:
         yield
     finally:
-        _guard.reset(before)
+        _guard.reset(token)
 
 
 def _run_once(
@@ -246,20 +246,20 @@ _shared_read: ContextVar[_SharedRead | None] = ContextVar("rensho_page", default
 @contextmanager
 def shared_read_transaction() -> Iterator[None]:
     """Make every `read` in the block share one transaction and cache. A write starts a new one."""
-    page = _SharedRead()
-    before = _shared_read.set(page)
+    shared = _SharedRead()
+    token = _shared_read.set(shared)
     try:
         yield
     finally:
-        _shared_read.reset(before)
-        page.end()
+        _shared_read.reset(token)
+        shared.end()
 
 
 def refresh_snapshot() -> None:
     """Make the next `read` in a `shared_read_transaction` see everything committed so far."""
-    if (page := _shared_read.get()) is not None:
-        page.refreshes += 1
-        page.end()
+    if (shared := _shared_read.get()) is not None:
+        shared.refreshes += 1
+        shared.end()
 
 
 def read(
@@ -281,8 +281,8 @@ def fetch(query: Callable[Concatenate[Session, P], T], /, *args: P.args, **kw: P
 
 @contextmanager
 def _reading(at: datetime) -> Iterator[ReadOnlySession]:
-    page = _shared_read.get()
-    with _translate_errors(writing=False), page.reading() if page else _open_read_session() as session:
+    shared = _shared_read.get()
+    with _translate_errors(writing=False), shared.reading() if shared else _open_read_session() as session:
         session.info[ACTION_TIME_KEY] = at
         yield session
 

@@ -41,12 +41,12 @@ def home() -> ResponseReturnValue:
     """Show the home page for an anonymous user, a member or staff."""
     act = current_actor()
     if not current_user.is_authenticated:
-        published = db.fetch(letters.list_current_letters, limit=5)
+        public_letters = db.fetch(letters.list_current_letters, limit=5)
         return render_template(
             "desk/stranger.html",
-            letters=published,
+            letters=public_letters,
             form=VerifyForm(),
-            needs_setup=not published and db.read(members.needs_setup, act),
+            needs_setup=not public_letters and db.read(members.needs_setup, act),
         )
     if get_signed_in_user().seat_id is None:
         return redirect(url_for("members.seats"), 303)
@@ -68,9 +68,9 @@ def home() -> ResponseReturnValue:
 
 def _render_letters(act: Actor) -> str:
     campaign_ids = db.read(letter_list.list_campaign_ids, act)
-    page, pages, first = get_page_bounds(len(campaign_ids), get_int_parameter("page", 1), _LETTERS_PER_PAGE)
+    page, pages, offset = get_page_bounds(len(campaign_ids), get_int_parameter("page", 1), _LETTERS_PER_PAGE)
     rows = db.read(
-        letter_list.load_rows, act, campaign_ids[first : first + _LETTERS_PER_PAGE], get_association_date()
+        letter_list.load_rows, act, campaign_ids[offset : offset + _LETTERS_PER_PAGE], get_association_date()
     )
     statuses = [row.status for row in rows]
     return render_template(
@@ -149,17 +149,17 @@ def calendar() -> ResponseReturnValue:
 def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
     """Return a member's checklist: take part, submit works, read the draft, sign off, download the letter."""
     campaign_id = steps.campaign.id
-    joined = steps.own.state == "joined"
-    submitted = steps.submission is not None and steps.submission.state != "returned"
+    has_joined = steps.own.state == "joined"
+    has_submitted = steps.submission is not None and steps.submission.state != "returned"
     # The sign-off page shows the whole text, so answering on the latest revision implies reading it.
-    answered = steps.ballot and steps.ballot.answered and steps.ballot.round.revision_id
-    read = bool(steps.read_at or (steps.revision and answered == steps.revision.id))
+    answered_revision_id = steps.ballot and steps.ballot.answered and steps.ballot.round.revision_id
+    has_read = bool(steps.read_at or (steps.revision and answered_revision_id == steps.revision.id))
     works_item = {
         "title": msg("Upload your works list"),
         "text": _describe_works_status(steps),
-        "state": "done" if submitted else ("now" if joined else "later"),
-        "href": url_for("works.show", campaign_id=campaign_id) if joined else None,
-        "action": msg("Open works list") if joined else None,
+        "state": "done" if has_submitted else ("now" if has_joined else "later"),
+        "href": url_for("works.show", campaign_id=campaign_id) if has_joined else None,
+        "action": msg("Open works list") if has_joined else None,
     }
     items: list[dict[str, Any]] = [
         _build_participation_item(steps),
@@ -167,18 +167,18 @@ def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
         {
             "title": msg("Read the draft"),
             "text": _describe_draft_status(steps),
-            "state": "done" if read else ("now" if joined and steps.revision else "later"),
+            "state": "done" if has_read else ("now" if has_joined and steps.revision else "later"),
             **_build_draft_link(steps),
         },
     ]
     signoff, letter = _build_signoff_item(steps), _build_letter_item(steps)
-    done = [item for item in items if item["state"] == "done" and joined]
+    done_items = [item for item in items if item["state"] == "done" and has_joined]
     if _is_signature_wanted(steps):
         # Signing implies taking part, and the signing page shows the letter and asks for the works list.
-        is_returned = steps.campaign.collects_works and steps.submission is not None and not submitted
-        return [*done, signoff, *([works_item] if is_returned else []), letter]
+        is_returned = steps.campaign.collects_works and steps.submission is not None and not has_submitted
+        return [*done_items, signoff, *([works_item] if is_returned else []), letter]
     if steps.issue is not None:
-        return [*done, signoff, letter]
+        return [*done_items, signoff, letter]
     return [*items, signoff, letter]
 
 

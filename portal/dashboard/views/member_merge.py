@@ -21,7 +21,7 @@ from portal.web.responses import flash_and_redirect
 
 
 class MemberMergeForm(StepUpForm):
-    """The duplicate entry to merge, and the digest of the reviewed preview."""
+    """The duplicate entry to merge (``twin``), and the digest of the reviewed preview (``shown``)."""
 
     permission = Permission.member_merge
     twin = HiddenField()
@@ -32,15 +32,15 @@ class MemberMergeForm(StepUpForm):
 def merge(member_id: str) -> ResponseReturnValue:
     """Choose a duplicate entry, preview the merge and confirm it."""
     act = current_actor()
-    view = db.read(members.get_member, act, member_id=member_id)
+    member = db.read(members.get_member, act, member_id=member_id)
     twin_id = request.form.get("twin", "") or request.args.get("twin", "")
     if not twin_id:
         text, matches = search_other_members(frozenset({member_id}))
         similar = db.read(
-            members.find_members_by_name, act, names=list(view.names.values()), besides=member_id
+            members.find_members_by_name, act, names=list(member.names.values()), besides=member_id
         )
         return render_template(
-            "desk/merge.html", member=view, plan=None, similar=similar, text=text, found=matches
+            "desk/merge.html", member=member, plan=None, similar=similar, text=text, found=matches
         )
     plan = db.read(member_merge.preview_member_merge, act, kept_id=member_id, twin_id=twin_id)
     form = MemberMergeForm()
@@ -58,5 +58,5 @@ def merge(member_id: str) -> ResponseReturnValue:
     plan = db.read(member_merge.preview_member_merge, current_actor(), kept_id=member_id, twin_id=twin_id)
     form.twin.data, form.shown.data = twin_id, plan.digest
     form.bind_to(member_id, twin_id, plan.digest)
-    page = render_template("desk/merge.html", member=view, plan=plan, form=form, problems=form.problems)
+    page = render_template("desk/merge.html", member=member, plan=plan, form=form, problems=form.problems)
     return page, form.status_code

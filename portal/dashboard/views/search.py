@@ -55,7 +55,7 @@ def search() -> ResponseReturnValue:
     if text and error is None:
         results = db.read(dashboard_search.search_all, act, text=text, kind=kind, page=page)
     total = next((group.found for group in results.groups), 0) if results else 0
-    _page, pages, _first = tables.get_page_bounds(total, page, dashboard_search.SEARCH_PAGE_SIZE)
+    _page, pages, _offset = tables.get_page_bounds(total, page, dashboard_search.SEARCH_PAGE_SIZE)
     return render_template(
         "desk/search.html",
         text=text[: dashboard_search.MAX_QUERY_LENGTH],
@@ -88,7 +88,7 @@ def suggest() -> ResponseReturnValue:
 
 @bp.app_template_global()
 def list_member_signers(member_ids: Collection[str]) -> tuple[RequestedPerson, ...]:
-    """Return the people who were asked for these members, for a member's page, which is in a lower layer."""
+    """Expose `list_signers` to the member page's template, whose view is in a lower layer."""
     return db.read(list_signers, current_actor(), member_ids=member_ids)
 
 

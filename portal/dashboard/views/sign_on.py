@@ -65,8 +65,8 @@ def load_sign_on_section(act: Actor, round_: signoffs.RoundView) -> SignOnSectio
 
 
 def _paginate(rows: Sequence[object], parameter: str, round_id: str) -> _Listing:
-    page, pages, first = get_page_bounds(len(rows), request.args.get(parameter, 1, type=int), _PAGE_SIZE)
-    return _Listing(rows[first : first + _PAGE_SIZE], len(rows), page, pages, parameter, round_id)
+    page, pages, offset = get_page_bounds(len(rows), request.args.get(parameter, 1, type=int), _PAGE_SIZE)
+    return _Listing(rows[offset : offset + _PAGE_SIZE], len(rows), page, pages, parameter, round_id)
 
 
 @route(bp, "/rounds/<round_id>/sign-on-requests", Permission.round_change, methods=("POST",))

@@ -41,10 +41,10 @@ class _CompanyTable:
 def status(campaign_id: str) -> ResponseReturnValue:
     """Show the status of the campaign's letter, or redirect to the round that it is in."""
     act = current_actor()
-    current = db.read(progress.get_campaign_status, act, campaign_id, with_asked=False)
-    if current.round is not None and current.circulation is None:
-        return redirect_with_query(url_for("signoffs.show", round_id=current.round.id))
-    return _render(act, db.read(get_status_page, act, current, get_association_date()))
+    campaign_status = db.read(progress.get_campaign_status, act, campaign_id, with_asked=False)
+    if campaign_status.round is not None and campaign_status.circulation is None:
+        return redirect_with_query(url_for("signoffs.show", round_id=campaign_status.round.id))
+    return _render(act, db.read(get_status_page, act, campaign_status, get_association_date()))
 
 
 def redirect_with_query(path: str) -> ResponseReturnValue:
@@ -80,18 +80,18 @@ def _render(
     )
 
 
-def _load_company_table(act: Actor, current: progress.CampaignStatus) -> _CompanyTable:
+def _load_company_table(act: Actor, overview: progress.CampaignStatus) -> _CompanyTable:
     """Return the page of the table that the request's query parameters select."""
-    letter, round_ = current.letter, current.round
-    listing = get_table_listing(filters.build_table_spec(current))
+    letter, round_ = overview.letter, overview.round
+    listing = get_table_listing(filters.build_table_spec(overview))
     if round_:  # The request may be a failed POST, whose URL the table's links cannot use.
         listing = replace(listing, endpoint="signoffs.show", url_values={"round_id": round_.id})
-    listing, rows = db.read(load_rows, act, current, replace(listing, anchor="companies"))
+    listing, rows = db.read(load_rows, act, overview, replace(listing, anchor="companies"))
     arguments: dict[str, Any] = {
         "letter": letter and letter.id,
         "round": round_ and round_.id,
         "sort": listing.wanted.sort,
         **dict(listing.filters),
     }
-    export_url = url_for("desk.export", campaign_id=current.campaign.id, **arguments)
-    return _CompanyTable(current, listing, rows, bool(round_ and round_.accepts_answers(act.at)), export_url)
+    export_url = url_for("desk.export", campaign_id=overview.campaign.id, **arguments)
+    return _CompanyTable(overview, listing, rows, bool(round_ and round_.accepts_answers(act.at)), export_url)

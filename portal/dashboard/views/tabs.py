@@ -43,8 +43,10 @@ def letter(campaign_id: str) -> ResponseReturnValue:
     letters = tuple(view for view in letters if not (act.is_staff and view.supplements))
     if len(letters) != 1:
         return redirect(url_for("drafting.letters", campaign_id=campaign_id), 303)
-    [only] = letters
-    if only.latest is not None:
-        return redirect(url_for("drafting.revision", revision_id=only.latest.id), 303)
-    can_edit = act.may(Permission.text_edit) and only.abandoned_at is None
-    return redirect(url_for("drafting.edit" if can_edit else "drafting.letter", letter_id=only.id), 303)
+    [only_letter] = letters
+    if only_letter.latest is not None:
+        return redirect(url_for("drafting.revision", revision_id=only_letter.latest.id), 303)
+    can_edit = act.may(Permission.text_edit) and only_letter.abandoned_at is None
+    return redirect(
+        url_for("drafting.edit" if can_edit else "drafting.letter", letter_id=only_letter.id), 303
+    )
