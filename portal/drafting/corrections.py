@@ -47,9 +47,9 @@ def screen_correction(session: Session, act: Actor, *, letter_id: str, document:
     letter = service.load_letter(session, letter_id)
     service.require_editable_text(letter)
     latest = service.load_latest_revision(session, letter_id)
-    published = set(holds.iter_screened_texts(latest.document)) if latest else set()
-    changed = [text for text in holds.iter_screened_texts(document) if text not in published]
-    return holds.hold_letter_texts(session, act, letter_id, letter.campaign_id, changed) > 0
+    published_texts = set(holds.iter_screened_texts(latest.document)) if latest else set()
+    changed_texts = [text for text in holds.iter_screened_texts(document) if text not in published_texts]
+    return holds.hold_letter_texts(session, act, letter_id, letter.campaign_id, changed_texts) > 0
 
 
 def publish_editorial_revision(
@@ -60,12 +60,12 @@ def publish_editorial_revision(
     The working copy is updated too, unless it has unpublished changes. Raises `Conflict` if counsel has not
     cleared the text. Called by the operation that adds the correction to a round.
     """
-    view = service.lock_letter(session, letter_id)
+    letter = service.lock_letter(session, letter_id)
     holds.require_cleared_text(session, letter_id, document)
     latest = service.load_latest_revision(session, letter_id)
     if latest is not None:
         _update_working_copy(session, act, letter_id, latest.document, document)
-    return service.add_revision(session, act, view, document, note=note, kind=RevisionKind.editorial)
+    return service.add_revision(session, act, letter, document, note=note, kind=RevisionKind.editorial)
 
 
 def revert_working_copy(session: Session, act: Actor, *, letter_id: str, unwanted: Document) -> None:

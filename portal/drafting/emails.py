@@ -29,10 +29,10 @@ def notify_revision_published(
     With *letter_id*, also invite the signers who hold a link to that letter, unless their member opted out.
     """
     states = {entry.member_id: entry.state for entry in campaigns.list_participants(session, campaign_id)}
-    joined = [member_id for member_id, state in states.items() if state == "joined"]
-    not_declined = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
-    seats = chain.from_iterable(members.get_active_seats_by_member(session, joined).values())
-    holders = list_link_holders(session, campaign_id, not_declined) if letter_id else ()
+    joined_ids = [member_id for member_id, state in states.items() if state == "joined"]
+    active_ids = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
+    seats = chain.from_iterable(members.get_active_seats_by_member(session, joined_ids).values())
+    holders = list_link_holders(session, campaign_id, active_ids) if letter_id else ()
     signers = [holder for holder in holders if holder.letter_id == letter_id and not holder.for_works]
     context = {
         "campaign_id": campaign_id,

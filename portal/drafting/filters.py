@@ -130,10 +130,10 @@ def _get_sort_key(clause: Clause) -> tuple[int, int, int, str]:
     )
 
 
-def _matches_filters(clause: Clause, wanted: TableQuery, terms: normalization.SearchTerms) -> bool:
+def _matches_filters(clause: Clause, query: TableQuery, terms: normalization.SearchTerms) -> bool:
     values = {"under": clause.jurisdiction, "purpose": clause.purpose.value, "state": clause.state.value}
     notes = (note for table in clause.notes.values() for note in table.values())
     texts = (clause.id, clause.citation, clause.source, *notes, *clause.text.values())
-    return all(wanted.get_filter(name) in {"", value} for name, value in values.items()) and (
+    return all(query.get_filter(name) in {"", value} for name, value in values.items()) and (
         not terms or normalization.matches_search(normalization.build_search_text_cached(texts), terms)
     )

@@ -23,7 +23,7 @@ def create_supplement_letter(
 ) -> LetterView:
     """Create a supplement whose only revision is *text*, the text issued as letter *letter_id*.
 
-    The revision therefore has the same digest as the original.
+    The revision therefore has the same digest as the original. *of* identifies the letter it supplements.
     """
     require_permission(act, Permission.letter_create)
     original = service.load_letter(session, letter_id)
@@ -48,7 +48,7 @@ def list_supplement_ids(session: Session, campaign_id: str, reference: str) -> l
         .where(Letter.campaign_id == campaign_id, Letter.abandoned_at.is_(None))
         .order_by(Letter.number)
     )
-    return [letter_id for letter_id, of in rows if of and of["reference"] == reference]
+    return [letter_id for letter_id, original in rows if original and original["reference"] == reference]
 
 
 def create_follow_up_letter(session: Session, act: Actor, *, letter_id: str, text: Document) -> LetterView:

@@ -51,13 +51,13 @@ def source_to_json(source: str, mode: EditorMode) -> Json:
     if mode is EditorMode.body:
         return _node(mode, sections_to_json(parse_source(f"#\n\n{source}").sections))
     text = parse_source(source)
-    fixed = {block.kind: block.text for section in text.sections for block in section.blocks}
-    salutation, closing = (_node(kind, _inline(parse_inline(fixed.get(kind, "")))) for kind in _FIXED_KINDS)
+    texts = {block.kind: block.text for section in text.sections for block in section.blocks}
+    salutation, closing = (_node(kind, _inline(parse_inline(texts.get(kind, "")))) for kind in _FIXED_KINDS)
     subject = _node("subject", _inline([Run(text.subject)]))
-    head, rest = structure.split_head(text.sections)
-    signed, enclosed = structure.split_at_signature(rest)
-    body = _node("body", sections_to_json(signed, skip=_FIXED_KINDS))
-    enclosures = _node("enclosures", sections_to_json(enclosed))
+    head, sections = structure.split_head(text.sections)
+    body_sections, end_sections = structure.split_at_signature(sections)
+    body = _node("body", sections_to_json(body_sections, skip=_FIXED_KINDS))
+    enclosures = _node("enclosures", sections_to_json(end_sections))
     return _node(mode, [*_list_head_lines(head), subject, salutation, body, closing, enclosures])
 
 

@@ -19,23 +19,23 @@ from portal.drafting.service import get_revision
 def confirm_read(session: Session, act: Actor, *, revision_id: str) -> None:
     """Record that the actor has read the revision on behalf of their member. Idempotent."""
     require_permission(act, Permission.reading_confirm)
-    view = get_revision(session, act, revision_id=revision_id)
+    revision = get_revision(session, act, revision_id=revision_id)
     if act.member_id is None or act.person_id is None:
         raise NotFound
-    added = session.execute(
+    inserted = session.execute(
         db.dialect_insert(session, ReadConfirmation)
-        .values(revision_id=view.id, member_id=act.member_id, person_id=act.person_id, at=act.at)
+        .values(revision_id=revision.id, member_id=act.member_id, person_id=act.person_id, at=act.at)
         .on_conflict_do_nothing()
         .returning(ReadConfirmation.at)
     ).first()
-    if added is not None:
-        log.append(session, act, "drafting:revision:read", view.id, {"digest": view.digest})
+    if inserted is not None:
+        log.append(session, act, "drafting:revision:read", revision.id, {"digest": revision.digest})
 
 
 def select_read_time(revision_id: str, member_id: sa.ColumnElement[str]) -> sa.ScalarSelect[datetime]:
     """Return a subquery for when the member in column *member_id* first confirmed reading the revision."""
-    is_own = ReadConfirmation.revision_id == revision_id, ReadConfirmation.member_id == member_id
-    return sa.select(sa.func.min(ReadConfirmation.at)).where(*is_own).scalar_subquery()
+    conditions = ReadConfirmation.revision_id == revision_id, ReadConfirmation.member_id == member_id
+    return sa.select(sa.func.min(ReadConfirmation.at)).where(*conditions).scalar_subquery()
 
 
 def list_revision_readers(session: Session, revision_id: str) -> dict[str, datetime]:

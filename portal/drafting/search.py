@@ -56,8 +56,8 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
         .order_by(Letter.id.desc())
     )
     if not act.is_staff:
-        joined = campaigns.get_joined_campaign_ids(session, act.member_id or "")
-        query = query.where(Letter.campaign_id.in_(joined), Revision.number.is_not(None))
+        joined_ids = campaigns.get_joined_campaign_ids(session, act.member_id or "")
+        query = query.where(Letter.campaign_id.in_(joined_ids), Revision.number.is_not(None))
     return tuple(
         LetterTitle(
             letter_id,

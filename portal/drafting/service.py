@@ -251,10 +251,10 @@ class RevisionStatus:
 
 def load_revision_status(session: Session, letter_id: str, revision_id: str) -> RevisionStatus:
     """Return a revision's status without an access check, for use by other packages. Raises `NotFound`."""
-    for newer, row in enumerate(_select_summaries(session, letter_id)):
+    for newer_count, row in enumerate(_select_summaries(session, letter_id)):
         if row.id == revision_id:
             return RevisionStatus(
-                _to_summary(letter_id, row), row.campaign_id, bool(newer or row.abandoned_at)
+                _to_summary(letter_id, row), row.campaign_id, bool(newer_count or row.abandoned_at)
             )
     raise NotFound
 

@@ -35,7 +35,10 @@ MAX_REASON: Final = 2_000
 
 @dataclass(frozen=True)
 class HoldView:
-    """A held text and counsel's decision, which is None while pending. Times are in UTC."""
+    """A held text and counsel's decision, which is None while pending. Times are in UTC.
+
+    ``thing_id`` is the letter, comment or proposal. ``asked_at`` is when the text was referred to counsel.
+    """
 
     id: str
     kind: str
@@ -156,8 +159,8 @@ def require_cleared_text(session: Session, letter_id: str, document: Document) -
     flagged = [text for language, text in iter_screened_texts(document) if screen_text(text, language)]
     if not flagged:
         return
-    decided = load_holds_by_text(session, LETTER_KIND, letter_id)
-    blocked = [text for text in flagged if text in decided and not decided[text].is_clear]
+    holds_by_text = load_holds_by_text(session, LETTER_KIND, letter_id)
+    blocked = [text for text in flagged if text in holds_by_text and not holds_by_text[text].is_clear]
     if blocked:
         raise Conflict(
             msg_plural(

@@ -87,20 +87,20 @@ class _Match:
 
 @lru_cache(maxsize=1)
 def _load_phrases() -> tuple[_Phrase, ...]:
-    value = tomllib.loads(FILE.read_text(encoding="utf-8"))
-    parts: dict[str, str] = value["parts"]
+    config = tomllib.loads(FILE.read_text(encoding="utf-8"))
+    parts: dict[str, str] = config["parts"]
 
-    def compiled(pattern: str, language: str) -> re.Pattern[str]:
-        filled = re.sub(r"\{([a-z]+)\}", lambda match: parts[match[1]], pattern)
-        return re.compile(rf"(?<![a-z])(?:{filled})(?![a-z])" if language == "en" else filled)
+    def compile_pattern(pattern: str, language: str) -> re.Pattern[str]:
+        expanded = re.sub(r"\{([a-z]+)\}", lambda match: parts[match[1]], pattern)
+        return re.compile(rf"(?<![a-z])(?:{expanded})(?![a-z])" if language == "en" else expanded)
 
     return tuple(
         _Phrase(
             entry["language"],
-            compiled(entry["pattern"], entry["language"]),
+            compile_pattern(entry["pattern"], entry["language"]),
             tuple(AntitrustConcern(name) for name in entry.get("concerns", ())),
         )
-        for entry in (*value["phrases"], *value["quiet"])
+        for entry in (*config["phrases"], *config["quiet"])
     )
 
 
@@ -111,23 +111,23 @@ def screen_text(text: str, language: str) -> tuple[ScreeningFinding, ...]:
     The phrase lists of all languages apply, because people mix languages. Where matches overlap, the concerns
     for *language* (BCP 47) come first.
     """
-    plain, places = _normalize_with_offsets(text)
+    normalized, offsets = _normalize_with_offsets(text)
     matches = [
         _Match(phrase.language != language.partition("-")[0], match.start(), match.end(), phrase.concerns)
         for phrase in _load_phrases()
-        for match in phrase.pattern.finditer(plain)
+        for match in phrase.pattern.finditer(normalized)
     ]
     exceptions = [match for match in matches if not match.concerns]
     unsuppressed = [
         match
         for match in matches
         if match.concerns
-        and not any(other.start < match.end and match.start < other.end for other in exceptions)
+        and not any(exception.start < match.end and match.start < exception.end for exception in exceptions)
     ]
     return tuple(
         ScreeningFinding(
-            places[group[0].start][0],
-            places[max(match.end for match in group) - 1][1],
+            offsets[group[0].start][0],
+            offsets[max(match.end for match in group) - 1][1],
             tuple(dict.fromkeys(concern for match in sorted(group) for concern in match.concerns)),
         )
         for group in _group_overlapping(unsuppressed)
@@ -151,7 +151,7 @@ def _normalize_with_offsets(text: str) -> tuple[str, list[tuple[int, int]]]:
     Character width, case, invisible characters, emphasis and line breaks must not hide a phrase.
     """
     result: list[str] = []
-    places: list[tuple[int, int]] = []
+    offsets: list[tuple[int, int]] = []
     # Keep half-width kana with their voicing marks.
     for match in re.finditer(r"[\s\S][\uff9e\uff9f]*", text):
         if match[0] in {"*", "\\"} or unicodedata.category(match[0][0]) == "Cf":
@@ -160,5 +160,5 @@ def _normalize_with_offsets(text: str) -> tuple[str, list[tuple[int, int]]]:
             if char.isspace() and (not result or result[-1] == " " or result[-1] > "\u2e80"):
                 continue
             result.append(" " if char.isspace() else char)
-            places.append(match.span())
-    return "".join(result), places
+            offsets.append(match.span())
+    return "".join(result), offsets

@@ -154,6 +154,7 @@ class Brief:
     The first of ``jurisdictions`` governs. ``clauses`` lists the ids of optional clauses to include.
     ``channel`` is where members send claims about outputs. ``opt_out_notice`` is the date on which the
     addressee announced an opt-out, and ``about`` is a note about the association for the end of the letter.
+    ``frames`` names the other side's arguments to rebut, and ``prevails`` is the prevailing language.
     """
 
     languages: tuple[str, ...]
@@ -335,8 +336,8 @@ def _parse_coalition(reader: BriefFieldReader, value: Mapping[str, Any]) -> Coal
     if not isinstance(categories, bool):
         reader.add_error("coalition.categories", msg("Enter true or false."))
     flagships = []
-    for n, flagship in enumerate(reader.tables(table, "flagships", least=0, within="coalition."), 1):
-        where = f"coalition.flagships[{n}]"
+    for position, flagship in enumerate(reader.tables(table, "flagships", least=0, within="coalition."), 1):
+        where = f"coalition.flagships[{position}]"
         reader.check_known_keys(flagship, f"{where}.", {"member", "works"})
         member = reader.line(flagship, "member", f"{where}.member")
         if member is None:
@@ -384,9 +385,9 @@ def _parse_product(reader: BriefFieldReader, value: Mapping[str, Any]) -> Produc
 
 
 def _parse_fact(
-    reader: BriefFieldReader, value: Mapping[str, Any], n: int, exhibit_numbers: set[int]
+    reader: BriefFieldReader, value: Mapping[str, Any], position: int, exhibit_numbers: set[int]
 ) -> Fact:
-    where = f"facts[{n}]"
+    where = f"facts[{position}]"
     reader.check_known_keys(value, f"{where}.", {"text", "basis", "exhibits"})
     basis = FactBasis(reader.choice(value, "basis", f"{where}.basis", tuple(FactBasis)))
     exhibits = value.get("exhibits", [])
@@ -407,20 +408,22 @@ def _parse_fact(
 def _parse_exhibits(reader: BriefFieldReader, value: Mapping[str, Any]) -> tuple[BriefExhibit, ...]:
     """Parse the exhibits. Their numbers increase, with a gap wherever an exhibit was removed."""
     exhibits: list[BriefExhibit] = []
-    for n, table in enumerate(reader.tables(value, "exhibits", least=0), 1):
-        exhibits.append(_parse_exhibit(reader, table, n, exhibits[-1].number + 1 if exhibits else 1))
+    for position, table in enumerate(reader.tables(value, "exhibits", least=0), 1):
+        exhibits.append(_parse_exhibit(reader, table, position, exhibits[-1].number + 1 if exhibits else 1))
     return tuple(exhibits)
 
 
-def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, lowest: int) -> BriefExhibit:
-    where = f"exhibits[{n}]"
+def _parse_exhibit(
+    reader: BriefFieldReader, value: Mapping[str, Any], position: int, min_number: int
+) -> BriefExhibit:
+    where = f"exhibits[{position}]"
     reader.check_known_keys(value, f"{where}.", set(BriefExhibit.__dataclass_fields__))
     number = value.get("number")
-    if not isinstance(number, int) or not lowest <= number <= _MAX_EXHIBIT_NUMBER:
-        number = lowest
+    if not isinstance(number, int) or not min_number <= number <= _MAX_EXHIBIT_NUMBER:
+        number = min_number
         reader.add_error(
             f"{where}.number",
-            msg("Number the exhibits consecutively. This exhibit should be number %(n)s.", n=lowest),
+            msg("Number the exhibits consecutively. This exhibit should be number %(n)s.", n=min_number),
         )
     sha256 = reader.line(value, "sha256", f"{where}.sha256")
     if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):
@@ -439,8 +442,8 @@ def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, l
     )
 
 
-def _parse_demand(reader: BriefFieldReader, value: Mapping[str, Any], n: int) -> Demand:
-    where = f"demands[{n}]"
+def _parse_demand(reader: BriefFieldReader, value: Mapping[str, Any], position: int) -> Demand:
+    where = f"demands[{position}]"
     reader.check_known_keys(value, f"{where}.", {"clause", "text", "deadline"})
     clause = reader.line(value, "clause", f"{where}.clause")
     text = reader.optional_text(value, "text", f"{where}.text")

@@ -49,14 +49,14 @@ def locate_toml_field(text: str, name: str, path: str) -> str:
     parts = re.findall(r"([a-z_]+)(?:\[(\d+)\])?", path)
     lines = text.splitlines()
     start, line_index = 0, None
-    for key, place in parts:
+    for key, position in parts:
         table = rf"(?:\w+\.)*{key}"
-        pattern = rf"\s*\[\[{table}\]\]" if place else rf"\s*(\[{table}\]|{key}\s*=|{key}\.)"
-        hits = [n for n, line in enumerate(lines) if n >= start and re.match(pattern, line)]
-        hit_index = int(place) - 1 if place else 0
-        if hit_index >= len(hits):
+        pattern = rf"\s*\[\[{table}\]\]" if position else rf"\s*(\[{table}\]|{key}\s*=|{key}\.)"
+        matching_lines = [n for n, line in enumerate(lines) if n >= start and re.match(pattern, line)]
+        hit_index = int(position) - 1 if position else 0
+        if hit_index >= len(matching_lines):
             break
-        line_index = start = hits[hit_index]
+        line_index = start = matching_lines[hit_index]
     return f"{name}, {path}" if line_index is None else f"{name}, line {line_index + 1}, {path}"
 
 

@@ -40,7 +40,7 @@ NOTES: Final = ("citation", "source", "verified_by", "contested_by")
 
 
 class ClausePurpose(StrEnum):
-    """The role of a clause in the letter, in order of appearance."""
+    """The role of a clause in the letter, in order of appearance. A ``frame`` clause is a rebuttal."""
 
     subject = "subject"
     summary = "summary"
@@ -174,29 +174,29 @@ def check_clause_usable(clause: Clause, on: date) -> LazyMessage | None:
 
 def parse_clause(data: str, jurisdiction: str) -> Clause:
     """Parse a built-in clause file. Raises `ValueError`, as these files are code rather than user input."""
-    value = tomllib.loads(data)
-    text = {language: collapse_whitespace(words, language) for language, words in value["text"].items()}
+    raw = tomllib.loads(data)
+    text = {language: collapse_whitespace(words, language) for language, words in raw["text"].items()}
     notes = {
-        key: table for key, table in value.items() if isinstance(table, dict) and key not in {"text", "keep"}
+        key: table for key, table in raw.items() if isinstance(table, dict) and key not in {"text", "keep"}
     }
     clause = Clause(
-        id=value["id"],
-        purpose=ClausePurpose(value["purpose"]),
+        id=raw["id"],
+        purpose=ClausePurpose(raw["purpose"]),
         jurisdiction=jurisdiction,
-        tones=frozenset(Tone(tone) for tone in value.get("tones", list(Tone))),
-        order=value.get("order", 50),
+        tones=frozenset(Tone(tone) for tone in raw.get("tones", list(Tone))),
+        order=raw.get("order", 50),
         text=text,
-        verified_on=value.get("checked_on", value.get("verified_on")),
-        source_url=value.get("source_url", ""),
-        valid_from=value.get("valid_from"),
-        valid_until=value.get("valid_until"),
-        not_with=frozenset(value.get("not_with", ())),
-        keep={language: tuple(words) for language, words in value.get("keep", {}).items()},
-        optional=value.get("optional", False),
+        verified_on=raw.get("checked_on", raw.get("verified_on")),
+        source_url=raw.get("source_url", ""),
+        valid_from=raw.get("valid_from"),
+        valid_until=raw.get("valid_until"),
+        not_with=frozenset(raw.get("not_with", ())),
+        keep={language: tuple(words) for language, words in raw.get("keep", {}).items()},
+        optional=raw.get("optional", False),
         notes=notes,
-        **{name: value.get(name, "") for name in NOTES},
+        **{name: raw.get(name, "") for name in NOTES},
     )
-    unknown_fields = set(value) - set(Clause.__dataclass_fields__) - set(notes) - {"checked_on"}
+    unknown_fields = set(raw) - set(Clause.__dataclass_fields__) - set(notes) - {"checked_on"}
     unknown_fields |= {name for table in notes.values() for name in table} - set(NOTES)
     if unknown_fields:
         raise ValueError(f"{clause.id} has unknown fields: {', '.join(sorted(unknown_fields))}")
@@ -250,7 +250,7 @@ def select_clauses(
 
     Optional clauses are included only if their ids are in *named*.
     """
-    fitting = [
+    matching = [
         clause
         for clause in clauses
         if clause.purpose is purpose
@@ -258,7 +258,7 @@ def select_clauses(
         and tone in clause.tones
         and (not clause.optional or clause.id in named)
     ]
-    return tuple(sorted(fitting, key=lambda clause: (clause.order, clause.id)))
+    return tuple(sorted(matching, key=lambda clause: (clause.order, clause.id)))
 
 
 # --- A Member State's own law, which a letter under EU law adds to the directives ---

@@ -154,23 +154,23 @@ class _Composer:
         """Return the clauses for *purpose* under *jurisdictions*, by default the governing one.
 
         A clause that the brief requests replaces the default clauses that it excludes. A built-in
-        default, such as a request's milder wording, gives way to the association's own version of the clause
-        that it excludes.
+        default, such as a request's milder wording, is overridden by the association's own version of the
+        clause that it excludes.
         """
-        named = {*self.brief.clauses, f"{PUBLICATION_CLAUSE_PREFIX}{self.brief.publication}"}
-        named |= find_national_clauses(self.brief.addressee.address)
-        named.discard(OPT_OUT_NOTICE_CLAUSE)
+        requested = {*self.brief.clauses, f"{PUBLICATION_CLAUSE_PREFIX}{self.brief.publication}"}
+        requested |= find_national_clauses(self.brief.addressee.address)
+        requested.discard(OPT_OUT_NOTICE_CLAUSE)
         if self.brief.opt_out_notice:
-            named.add(OPT_OUT_NOTICE_CLAUSE)
-        displaced = {
-            other for clause in self.clauses if clause.id in named for other in clause.not_with
-        } - named
+            requested.add(OPT_OUT_NOTICE_CLAUSE)
+        displaced_ids = {
+            other_id for clause in self.clauses if clause.id in requested for other_id in clause.not_with
+        } - requested
         selected: dict[str, Clause] = {}
         for jurisdiction in jurisdictions or (self.brief.jurisdiction,):
-            for clause in select_clauses(self.clauses, purpose, jurisdiction, self.brief.tone, named):
-                if clause.id not in displaced and not self.cites_missing_annex(clause):
+            for clause in select_clauses(self.clauses, purpose, jurisdiction, self.brief.tone, requested):
+                if clause.id not in displaced_ids and not self.cites_missing_annex(clause):
                     selected[clause.id] = clause
-        return tuple(clause for clause in selected.values() if not _gives_way(clause, selected))
+        return tuple(clause for clause in selected.values() if not _is_overridden(clause, selected))
 
     def cites_missing_annex(self, clause: Clause) -> bool:
         slots = {slot for text in clause.text.values() for slot in SLOT.findall(text)}
@@ -191,11 +191,11 @@ class _Composer:
                 )
                 continue
             slots = self.get_slots(language)
-            for place in SLOT.findall(clause.text[language]):
-                if not slots[place]:
-                    self.report(place, msg("This information is required. Add it to the questionnaire."))
+            for slot in SLOT.findall(clause.text[language]):
+                if not slots[slot]:
+                    self.report(slot, msg("This information is required. Add it to the questionnaire."))
             if marks:
-                slots = {place: escape_inline(words) for place, words in slots.items()}
+                slots = {slot: escape_inline(value) for slot, value in slots.items()}
             text = clause.text[language]
             # The association's own wording is used exactly as its counsel released it.
             if language == "en" and self.brief.is_american and _is_builtin_wording(clause):
@@ -223,9 +223,11 @@ class _Composer:
     def check_exclusions(self) -> None:
         """Record an error for each pair of clauses that exclude each other, once per pair."""
         for clause_id, clause in sorted(self.used.items()):
-            for other in sorted(clause.not_with & self.used.keys()):
-                if not (clause_id > other and clause_id in self.used[other].not_with):
-                    message = msg("This clause cannot be used together with the clause “%(id)s”.", id=other)
+            for other_id in sorted(clause.not_with & self.used.keys()):
+                if not (clause_id > other_id and clause_id in self.used[other_id].not_with):
+                    message = msg(
+                        "This clause cannot be used together with the clause “%(id)s”.", id=other_id
+                    )
                     self.report(clause_id, message)
 
     # --- Sections ---
@@ -286,9 +288,9 @@ class _Composer:
 
     def laws(self) -> list[tuple[str, str, list[ComposedBlock]]]:
         """Return a section per jurisdiction. The governing one comes first and has the id ``law``."""
-        first, *others = self.brief.jurisdictions
+        main, *others = self.brief.jurisdictions
         result = [
-            ("law", f"law-{first}" if others else "law", self.required_paragraphs("law", ClausePurpose.law))
+            ("law", f"law-{main}" if others else "law", self.required_paragraphs("law", ClausePurpose.law))
         ]
         for jurisdiction in others:
             section = f"law-{jurisdiction}"
@@ -310,18 +312,18 @@ class _Composer:
 
     def fact(self, fact: Fact) -> dict[str, str]:
         """Return the fact's text, followed by its exhibit references and any statement of belief."""
-        ending: Mapping[str, str] = {}
+        belief_text: Mapping[str, str] = {}
         if fact.basis is FactBasis.belief and (
             clauses := self.require_clauses("facts", ClausePurpose.belief)
         ):
-            ending = self.fill_clause(clauses[0])
+            belief_text = self.fill_clause(clauses[0])
         result = {}
         for language in self.brief.languages:
             text = escape_inline(fact.text[language])
             if fact.exhibits:
                 text = _with_reference(text, format_exhibit_numbers(fact.exhibits, language), language)
-            extra = ending.get(language, "")
-            result[language] = text + (("" if language == "ja" else " ") + extra if extra else "")
+            suffix = belief_text.get(language, "")
+            result[language] = text + (("" if language == "ja" else " ") + suffix if suffix else "")
         return result
 
     def frames(self) -> list[ComposedBlock]:
@@ -387,12 +389,14 @@ def get_argument_name(clause: Clause) -> str:
     return match[1] if match else clause.id
 
 
-def _build_section(id_: str, head: str, blocks: Sequence[ComposedBlock], language: str) -> Section:
-    heading = get_section_heading(head, language) if head else ""
-    return Section(id_, heading, tuple(replace(block, text=text[language]) for block, text in blocks))
+def _build_section(
+    section_id: str, heading_key: str, blocks: Sequence[ComposedBlock], language: str
+) -> Section:
+    heading = get_section_heading(heading_key, language) if heading_key else ""
+    return Section(section_id, heading, tuple(replace(block, text=text[language]) for block, text in blocks))
 
 
-def _gives_way(clause: Clause, selected: Collection[str]) -> bool:
+def _is_overridden(clause: Clause, selected: Collection[str]) -> bool:
     is_default = clause.model_drafted and not clause.optional and clause.purpose is not ClausePurpose.demand
     return is_default and not clause.not_with.isdisjoint(selected)
 

@@ -39,7 +39,7 @@ def clause_to_json(clause: Clause) -> dict[str, Any]:
         "valid_from": clause.valid_from and clause.valid_from.isoformat(),
         "valid_until": clause.valid_until and clause.valid_until.isoformat(),
         "not_with": sorted(clause.not_with),
-        "keep": {language: list(words) for language, words in clause.keep.items()},
+        "keep": {language: list(phrases) for language, phrases in clause.keep.items()},
         "optional": clause.optional,
     }
 
@@ -62,7 +62,7 @@ def clause_from_json(value: Mapping[str, Any]) -> Clause:
         valid_from=value["valid_from"] and date.fromisoformat(value["valid_from"]),
         valid_until=value["valid_until"] and date.fromisoformat(value["valid_until"]),
         not_with=frozenset(value["not_with"]),
-        keep={language: tuple(words) for language, words in value["keep"].items()},
+        keep={language: tuple(phrases) for language, phrases in value["keep"].items()},
         optional=value["optional"],
     )
 
@@ -81,9 +81,9 @@ def _check_identity(clause: Clause) -> Iterator[FieldError]:
             "id",
             msg("Use only lower-case letters and digits, with hyphens between words, for example us-voice."),
         )
-    beginning = f"{clause.jurisdiction}-frame-"
-    if clause.purpose is ClausePurpose.frame and not clause.id.startswith(beginning):
-        yield FieldError("id", msg("A rebuttal’s ID must start with “%(words)s”.", words=beginning))
+    prefix = f"{clause.jurisdiction}-frame-"
+    if clause.purpose is ClausePurpose.frame and not clause.id.startswith(prefix):
+        yield FieldError("id", msg("A rebuttal’s ID must start with “%(words)s”.", words=prefix))
     if clause.jurisdiction not in JURISDICTIONS:
         yield FieldError(
             "jurisdiction", msg("Use one of these values: %(names)s.", names=", ".join(JURISDICTIONS))
@@ -95,27 +95,25 @@ def _check_identity(clause: Clause) -> Iterator[FieldError]:
 def _check_texts(clause: Clause) -> Iterator[FieldError]:
     if not clause.text:
         yield FieldError("text", msg("Enter the clause in at least one language."))
-    places = {frozenset(SLOT.findall(wording)) for wording in clause.text.values()}
+    slot_sets = {frozenset(SLOT.findall(wording)) for wording in clause.text.values()}
     for language, wording in clause.text.items():
         where = f"text_{language}"
         error = check_text(SLOT.sub("x", wording), MAX_TEXT) or check_marks(wording)
-        if unknown := find_unknown_slots(wording):
-            error = msg("Unknown placeholders: %(places)s.", places=", ".join(unknown))
-        elif error is None and len(places) > 1:
+        if unknown_slots := find_unknown_slots(wording):
+            error = msg("Unknown placeholders: %(places)s.", places=", ".join(unknown_slots))
+        elif error is None and len(slot_sets) > 1:
             error = msg("Use the same placeholders in every language.")
         if error is not None:
             yield FieldError(where, error)
-        for required in clause.keep.get(language, ()):
-            if required not in wording:
+        for phrase in clause.keep.get(language, ()):
+            if phrase not in wording:
                 yield FieldError(
                     f"keep_{language}",
-                    msg(
-                        "The required phrase “%(words)s” does not appear in the clause text.", words=required
-                    ),
+                    msg("The required phrase “%(words)s” does not appear in the clause text.", words=phrase),
                 )
 
 
-def _check_metadata(clause: Clause, known: Collection[str]) -> Iterator[FieldError]:
+def _check_metadata(clause: Clause, clause_ids: Collection[str]) -> Iterator[FieldError]:
     if clause.jurisdiction != "any" and not clause.citation:
         yield FieldError("citation", msg("Enter the provision or judgment that the clause relies on."))
     if clause.jurisdiction != "any" and not clause.source:
@@ -128,5 +126,5 @@ def _check_metadata(clause: Clause, known: Collection[str]) -> Iterator[FieldErr
             yield FieldError(name, error)
     if clause.valid_from and clause.valid_until and clause.valid_until < clause.valid_from:
         yield FieldError("valid_until", msg("The end date cannot be before the start date."))
-    for clause_id in sorted(clause.not_with - set(known)):
+    for clause_id in sorted(clause.not_with - set(clause_ids)):
         yield FieldError("not_with", msg("Clause “%(id)s” not found.", id=clause_id))

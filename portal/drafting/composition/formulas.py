@@ -47,16 +47,18 @@ def summarize_demands(brief: Brief, language: str) -> str:
     """Return one sentence that names the first demands and refers to the rest."""
     key = "ja" if language == "ja" else "en"
     clause_ids = dict.fromkeys(demand.clause or "" for demand in brief.demands)
-    named = [_DEMAND_SUMMARIES[id_][key] for id_ in clause_ids if id_ in _DEMAND_SUMMARIES]
-    named = named[:MAX_SUMMARIZED_DEMANDS]
-    has_more = len(brief.demands) > len(named)
-    if not named:
+    phrases = [_DEMAND_SUMMARIES[id_][key] for id_ in clause_ids if id_ in _DEMAND_SUMMARIES]
+    phrases = phrases[:MAX_SUMMARIZED_DEMANDS]
+    has_more = len(brief.demands) > len(phrases)
+    if not phrases:
         steps = "所要の措置" if key == "ja" else "take the steps set out below"
     elif key == "ja":
-        steps = "、".join(named) + "その他の措置" if has_more else "及び".join(named)
+        steps = "、".join(phrases) + "その他の措置" if has_more else "及び".join(phrases)
     else:
         steps = (
-            f"{', '.join(named)} and take the other steps set out below" if has_more else " and ".join(named)
+            f"{', '.join(phrases)} and take the other steps set out below"
+            if has_more
+            else " and ".join(phrases)
         )
     return _REQUESTS[brief.tone][key].format(steps)
 

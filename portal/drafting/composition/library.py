@@ -49,7 +49,8 @@ class ClauseVersionView:
 class ClauseEntry:
     """A library entry: the clause used in letters, and any newer wording that awaits counsel's release.
 
-    For an unreleased clause with no built-in version, both have the same wording.
+    For an unreleased clause with no built-in version, both have the same wording. ``own`` means that the
+    association has written a version.
     """
 
     clause: Clause
@@ -172,12 +173,12 @@ def _get_reviewed_clause(session: Session, act: Actor, clause_id: str, digest: s
 
 def _record_decision(session: Session, act: Actor, clause: Clause, kind: ReleaseKind, reason: str) -> None:
     same_wording = sa.and_(ClauseRelease.clause_id == clause.id, ClauseRelease.digest == clause.digest)
-    earlier = session.scalar(sa.select(sa.func.max(ClauseRelease.number)).where(same_wording))
+    last_number = session.scalar(sa.select(sa.func.max(ClauseRelease.number)).where(same_wording))
     session.add(
         ClauseRelease(
             clause_id=clause.id,
             digest=clause.digest,
-            number=(earlier or 0) + 1,
+            number=(last_number or 0) + 1,
             kind=kind,
             reason=reason.strip(),
             decided_at=act.at,
@@ -209,21 +210,21 @@ def _load_entries(session: Session) -> tuple[ClauseEntry, ...]:
         newest,
         sa.and_(ClauseVersion.clause_id == newest.c.clause_id, ClauseVersion.number == newest.c.number),
     )
-    latest = _index_latest_decisions(_load_decisions(session))
-    builtin = {clause.id: _with_release(clause, latest) for clause in load_builtin_clauses()}
+    decisions = _index_latest_decisions(_load_decisions(session))
+    builtin = {clause.id: _with_release(clause, decisions) for clause in load_builtin_clauses()}
     entries_by_id = {clause.id: ClauseEntry(clause, None, own=False) for clause in builtin.values()}
     for row in session.scalars(query):
         entries_by_id[row.clause_id] = _build_custom_entry(
-            _with_release(custom_clauses.clause_from_json(row.clause), latest), builtin.get(row.clause_id)
+            _with_release(custom_clauses.clause_from_json(row.clause), decisions), builtin.get(row.clause_id)
         )
     return tuple(entries_by_id[clause_id] for clause_id in sorted(entries_by_id))
 
 
-def _build_custom_entry(own: Clause, builtin: Clause | None) -> ClauseEntry:
+def _build_custom_entry(custom: Clause, builtin: Clause | None) -> ClauseEntry:
     """Build the entry for a custom clause, which may override the built-in clause *builtin*."""
-    if own.state is ClauseStatus.released:
-        return ClauseEntry(own, None, own=True)
-    return ClauseEntry(builtin or replace(own, optional=True), own, own=True)
+    if custom.state is ClauseStatus.released:
+        return ClauseEntry(custom, None, own=True)
+    return ClauseEntry(builtin or replace(custom, optional=True), custom, own=True)
 
 
 def _load_history(session: Session, clause_id: str) -> ClauseHistory:
@@ -276,9 +277,9 @@ def _index_latest_decisions(decisions: Iterable[ClauseRelease]) -> Mapping[tuple
     return {(decision.clause_id, decision.digest): decision for decision in decisions}
 
 
-def _with_release(clause: Clause, latest: Mapping[tuple[str, str], ClauseRelease]) -> Clause:
+def _with_release(clause: Clause, decisions: Mapping[tuple[str, str], ClauseRelease]) -> Clause:
     """Return *clause* with the details of the current release of its exact wording, if any."""
-    decision = latest.get((clause.id, clause.digest))
+    decision = decisions.get((clause.id, clause.digest))
     if decision is None or decision.kind is ReleaseKind.withdrawn:
         return clause
     return replace(clause, released_by=decision.decided_by_name, released_on=decision.decided_at.date())

@@ -62,7 +62,7 @@ class CommentView:
 
     ``is_held`` means that counsel has not cleared it, so only its author and staff see it; ``held_reason`` is
     the reason if counsel refused it. The ``text`` of a withdrawn comment is empty except for its author and
-    staff.
+    staff. ``answers`` is the id of the comment that this one replies to.
     """
 
     id: str
@@ -149,8 +149,8 @@ def add_comment(
 ) -> CommentView:
     """Comment on the passage at *place*, or on the words *quote* within it.
 
-    If *answers* is given, the comment is a reply and inherits its parent's revision, language, location and
-    quote. Raises `ValidationError`, or `NotFound` if the passage or parent does not exist.
+    If *answers* is a comment's id, this is a reply and inherits that parent's revision, language, location
+    and quote. Raises `ValidationError`, or `NotFound` if the passage or parent does not exist.
     """
     require_permission(act, Permission.comment_write)
     revision = service.get_revision(session, act, revision_id=revision_id)
@@ -179,14 +179,14 @@ def add_comment(
     log.append(session, act, "drafting:comment:written", row.id, payload)
     screen_contribution(session, act, row, letter=letter, text=row.text, language=act.language)
     add_to_digest(session, act, row)
-    held = load_uncleared_holds(session, [row.id])
+    hold_reasons = load_uncleared_holds(session, [row.id])
     if parent is not None:
         _reopen_on_reply(session, act, parent)
-        if row.sharing is SharingState.shared and act.is_staff and not held:
+        if row.sharing is SharingState.shared and act.is_staff and not hold_reasons:
             notify_author(
                 session, act, parent, template="drafting/answered", about=row.id, letter=letter, context={}
             )
-    return _to_comment_view(act, row, load_authors(session, act, [row], settings)[row.id], held)
+    return _to_comment_view(act, row, load_authors(session, act, [row], settings)[row.id], hold_reasons)
 
 
 def reply_to_comment(
@@ -217,7 +217,7 @@ def _check_quote(quote: str, source: str) -> None:
 
 
 def withdraw_comment(session: Session, act: Actor, *, comment_id: str) -> None:
-    """Withdraw one of the actor's member's comments, leaving a placeholder. Idempotent."""
+    """Withdraw a comment by the actor's company, leaving a placeholder. Idempotent."""
     require_permission(act, Permission.comment_write)
     row, _letter = lock_contribution(session, act, Comment, comment_id)
     if row.member_id != act.member_id:
@@ -262,9 +262,9 @@ def _set_thread_state(session: Session, act: Actor, comment_id: str, state: Thre
 
 def _reopen_on_reply(session: Session, act: Actor, parent: Comment) -> None:
     """Reopen a resolved thread when a member replies, so that the reply is not overlooked."""
-    first = _get_root_comment(session, parent)
-    if first.state is ThreadState.resolved and not act.is_staff:
-        _transition_thread(session, act, first, ThreadState.open)
+    root = _get_root_comment(session, parent)
+    if root.state is ThreadState.resolved and not act.is_staff:
+        _transition_thread(session, act, root, ThreadState.open)
 
 
 def _transition_thread(session: Session, act: Actor, row: Comment, state: ThreadState) -> None:
@@ -290,7 +290,7 @@ def list_threads(session: Session, act: Actor, *, revision_id: str) -> tuple[Thr
     revision = service.get_revision(session, act, revision_id=revision_id)
     letter = service.load_letter(session, revision.letter_id)
     settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
-    rows, held = list_visible_contributions(session, act, Comment, letter, settings)
+    rows, hold_reasons = list_visible_contributions(session, act, Comment, letter, settings)
     authors_by_id = load_authors(session, act, rows, settings)
     passages = PassageTracker(session, letter, revision)
     rows_by_thread: dict[str, list[Comment]] = defaultdict(list)
@@ -301,7 +301,7 @@ def list_threads(session: Session, act: Actor, *, revision_id: str) -> tuple[Thr
             session,
             passages,
             thread_rows[0],
-            tuple(_to_comment_view(act, row, authors_by_id[row.id], held) for row in thread_rows),
+            tuple(_to_comment_view(act, row, authors_by_id[row.id], hold_reasons) for row in thread_rows),
         )
         for thread_rows in rows_by_thread.values()
         if passages.covers(thread_rows[0])
@@ -317,13 +317,15 @@ def count_answered_threads_in(session: Session, act: Actor, letter: service.Lett
     if not _select_open_comment(session, letter.id, act.member_id):
         return 0
     settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
-    last: dict[str, Comment] = {}
+    last_comments: dict[str, Comment] = {}
     for row in list_visible_contributions(session, act, Comment, letter, settings)[0]:
-        last[_get_root_comment(session, row).id] = row
-    firsts = {key: session.get_one(Comment, key) for key in last}
+        last_comments[_get_root_comment(session, row).id] = row
+    roots = {key: session.get_one(Comment, key) for key in last_comments}
     return sum(
-        last[key].member_id is None and first.member_id == act.member_id and first.state is ThreadState.open
-        for key, first in firsts.items()
+        last_comments[key].member_id is None
+        and root.member_id == act.member_id
+        and root.state is ThreadState.open
+        for key, root in roots.items()
     )
 
 
@@ -352,7 +354,7 @@ def _to_thread_view(
 
 
 def _to_comment_view(
-    act: Actor, row: Comment, author: ContributionAuthor, held: Mapping[str, str]
+    act: Actor, row: Comment, author: ContributionAuthor, hold_reasons: Mapping[str, str]
 ) -> CommentView:
     is_privileged = can_read_all(act) or author.is_mine
     return CommentView(
@@ -364,7 +366,7 @@ def _to_comment_view(
         audience=row.audience,
         sharing=row.sharing,
         sharing_reason=row.sharing_reason if is_privileged else "",
-        is_held=row.id in held,
-        held_reason=held.get(row.id, ""),
+        is_held=row.id in hold_reasons,
+        held_reason=hold_reasons.get(row.id, ""),
         withdrawn_at=row.withdrawn_at,
     )

@@ -44,7 +44,7 @@ def _queue_digest(session: Session, act: Actor, *, letter_id: str, ids: Sequence
     if not counts or letter.abandoned_at is not None:
         return
     names = members.member_names(session, counts)
-    companies = [{"names": dict(names[member_id]), **kinds} for member_id, kinds in counts.items()]
+    companies = [{"names": dict(names[member_id]), **totals} for member_id, totals in counts.items()]
     seats = members.list_active_seats(session, None, Role.case_manager)
     for seat in seats or members.list_active_seats(session, None, Role.administrator):
         outbox.enqueue_message(

@@ -100,8 +100,8 @@ class PassageTracker:
         place = (row.section_id, row.block_id)
         key = (row.revision_id, row.language, place)
         if key not in self._now:
-            between = self._ids[self._ids.index(row.revision_id) :]
-            texts = [self._document(revision_id).sections.get(row.language, ()) for revision_id in between]
+            ids = self._ids[self._ids.index(row.revision_id) :]
+            texts = [self._document(revision_id).sections.get(row.language, ()) for revision_id in ids]
             self._now[key] = track_passage(place, texts)
         return self._now[key]
 

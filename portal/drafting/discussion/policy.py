@@ -107,19 +107,19 @@ def clean_comment_text(text: str, field: str, *, may_be_empty: bool = False) -> 
     """Strip *text*, normalize its line endings and validate it. Raises `ValidationError` for *field*."""
     text = text.replace("\r\n", "\n").replace("\r", "\n").strip()
     code_point = find_unprintable(text.replace("\n", " ").replace("\t", " "))
-    sentence = None
+    error = None
     if not text and not may_be_empty:
-        sentence = msg("Enter some text.")
+        error = msg("Enter some text.")
     elif len(text) > MAX_COMMENT_LENGTH:
-        sentence = msg(
+        error = msg(
             "Use %(most)s characters or fewer. You have entered %(have)s.",
             have=len(text),
             most=MAX_COMMENT_LENGTH,
         )
     elif code_point is not None:
-        sentence = msg("Remove the invisible or control character (%(code)s).", code=code_point)
-    if sentence is not None:
-        raise ValidationError([FieldError(field, sentence)])
+        error = msg("Remove the invisible or control character (%(code)s).", code=code_point)
+    if error is not None:
+        raise ValidationError([FieldError(field, error)])
     return text
 
 
@@ -173,17 +173,17 @@ def list_visible_contributions(
     function.
     """
     rows = tuple(session.scalars(sa.select(model).where(model.letter_id == letter.id).order_by(model.id)))
-    held = load_uncleared_holds(session, [row.id for row in rows])
+    hold_reasons = load_uncleared_holds(session, [row.id for row in rows])
     if can_read_all(act):
-        return rows, held
+        return rows, hold_reasons
     contributions = [
         ContributionVisibility(
-            row.id, getattr(row, "answers", None), row.member_id, row.sharing, row.id in held
+            row.id, getattr(row, "answers", None), row.member_id, row.sharing, row.id in hold_reasons
         )
         for row in rows
     ]
     readable_ids = filter_readable_ids(contributions, act.member_id or "", how.shared)
-    return tuple(row for row in rows if row.id in readable_ids), held
+    return tuple(row for row in rows if row.id in readable_ids), hold_reasons
 
 
 def select_open_count(letter_id: str) -> sa.Select[int]:
@@ -206,14 +206,14 @@ def query_contributions(letter_id: str) -> sa.Executable:
 
     The caller checks access.
     """
-    written = sa.union_all(
+    contributions = sa.union_all(
         *(
             sa.select(model.member_id, model.written_at).where(model.letter_id == letter_id)
             for model in (Comment, Proposal)
         )
     ).subquery()
-    totals = sa.func.count().label("number"), sa.func.max(written.c.written_at).label("last")
-    return sa.select(written.c.member_id, *totals).group_by(written.c.member_id)
+    totals = sa.func.count().label("number"), sa.func.max(contributions.c.written_at).label("last")
+    return sa.select(contributions.c.member_id, *totals).group_by(contributions.c.member_id)
 
 
 def load_uncleared_holds(session: Session, ids: Sequence[str]) -> dict[str, str]:
@@ -260,12 +260,12 @@ def moderate_contribution(
     session: Session, act: Actor, row: Comment | Proposal, *, letter: LetterView, let: bool, reason: str
 ) -> None:
     """Share a contribution with the participants, or withhold it and notify the author of the reason."""
-    new = SharingState.shared if let else SharingState.kept
-    row.sharing = transition(SHARING_TRANSITIONS, row.sharing, new, msg("The comment or proposal"))
+    new_state = SharingState.shared if let else SharingState.kept
+    row.sharing = transition(SHARING_TRANSITIONS, row.sharing, new_state, msg("The comment or proposal"))
     row.sharing_reason = "" if let else clean_comment_text(reason, "reason")
     payload = {"reason": digest_bytes(row.sharing_reason.encode()) if row.sharing_reason else None}
     kind = "comment" if isinstance(row, Comment) else "proposal"
-    log.append(session, act, f"drafting:{kind}:{new.value}", row.id, payload)
+    log.append(session, act, f"drafting:{kind}:{new_state.value}", row.id, payload)
     if not let:
         context = {"reason": row.sharing_reason}
         key = f"{row.id}:{new_id()}"

@@ -120,20 +120,24 @@ def build_proposal_views(
 ) -> tuple[ProposalView, ...]:
     """Build the actor's views of *rows* relative to *revision*. The caller checks that they are readable."""
     settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
-    authors_by_id, held = (
+    authors_by_id, hold_reasons = (
         load_authors(session, act, rows, settings),
         load_uncleared_holds(session, [row.id for row in rows]),
     )
     passages = PassageTracker(session, letter, revision)
     return tuple(
-        _to_proposal_view(act, row, passages, authors_by_id[row.id], held)
+        _to_proposal_view(act, row, passages, authors_by_id[row.id], hold_reasons)
         for row in rows
         if passages.covers(row)
     )
 
 
 def _to_proposal_view(
-    act: Actor, row: Proposal, passages: PassageTracker, author: ContributionAuthor, held: Mapping[str, str]
+    act: Actor,
+    row: Proposal,
+    passages: PassageTracker,
+    author: ContributionAuthor,
+    hold_reasons: Mapping[str, str],
 ) -> ProposalView:
     change, original = change_from_json(row.change), passages.get_original_text(row)
     text = passages.text(row)
@@ -157,8 +161,8 @@ def _to_proposal_view(
         audience=row.audience,
         sharing=row.sharing,
         sharing_reason=row.sharing_reason if is_privileged else "",
-        is_held=row.id in held,
-        held_reason=held.get(row.id, ""),
+        is_held=row.id in hold_reasons,
+        held_reason=hold_reasons.get(row.id, ""),
         state=row.state,
         decided_at=row.decided_at,
         answer=row.answer if is_privileged else "",
@@ -192,7 +196,7 @@ def change_to_json(change: TextChange) -> dict[str, Any]:
 
 
 def change_from_json(kept: Mapping[str, Any]) -> TextChange:
-    """Build a change from the output of `change_to_json`."""
+    """Build a change from *kept*, the stored output of `change_to_json`."""
     (section_id, block_id), behind = kept["place"], kept["behind"]
     return TextChange(
         ChangeKind(kept["kind"]),

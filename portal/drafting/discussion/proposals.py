@@ -163,7 +163,7 @@ def _validate_change(text: ParsedText, change: TextChange) -> None:
 
 
 def withdraw_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
-    """Withdraw one of the actor's member's proposals. Raises `Conflict` if it is no longer open."""
+    """Withdraw a proposal by the actor's company. Raises `Conflict` if it is no longer open."""
     require_permission(act, Permission.comment_write)
     row, _letter = lock_contribution(session, act, Proposal, proposal_id)
     if row.member_id != act.member_id:
@@ -221,7 +221,7 @@ def accept_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
     rebased = _keep_proposed_order(session, row, rebased, working)
     _save_working_text(session, act, letter, row.language, apply_changes(working, [rebased]))
     _record_decision(
-        session, act, row, ProposalState.accepted, "", taken=get_source_after_change(working, rebased)
+        session, act, row, ProposalState.accepted, "", accepted_text=get_source_after_change(working, rebased)
     )
     _notify_decision(session, act, row, letter)
 
@@ -236,18 +236,18 @@ def _keep_proposed_order(
     if change.kind not in {ChangeKind.insert, ChangeKind.move}:
         return change
     original = change_from_json(row.change)
-    accepted = sa.select(Proposal).where(
+    accepted_query = sa.select(Proposal).where(
         Proposal.revision_id == row.revision_id,
         Proposal.language == row.language,
         Proposal.id < row.id,
         Proposal.state.in_((ProposalState.accepted, ProposalState.adapted)),
     )
     sources: list[str] = []
-    for other in session.scalars(accepted):
-        earlier = change_from_json(other.change)
+    for proposal in session.scalars(accepted_query):
+        earlier = change_from_json(proposal.change)
         is_placed = earlier.kind in {ChangeKind.insert, ChangeKind.move}
         if is_placed and (earlier.behind or earlier.place) == (original.behind or original.place):
-            sources += [other.taken or "", *(block.text for block in earlier.blocks)]
+            sources += [proposal.taken or "", *(block.text for block in earlier.blocks)]
     position = skip_blocks(working, change.behind or change.place, sources)
     return replace(change, behind=position) if change.behind else replace(change, place=position)
 
@@ -276,7 +276,7 @@ def adapt_proposal(
     _validate_change(working, adapted)
     _save_working_text(session, act, letter, row.language, apply_changes(working, [adapted]))
     reason = clean_comment_text(reason, "reason", may_be_empty=True)
-    _record_decision(session, act, row, ProposalState.adapted, reason, taken=text.strip())
+    _record_decision(session, act, row, ProposalState.adapted, reason, accepted_text=text.strip())
     _notify_decision(session, act, row, letter)
 
 
@@ -307,11 +307,11 @@ def _record_decision(
     state: ProposalState,
     answer: str,
     *,
-    taken: str | None = None,
+    accepted_text: str | None = None,
 ) -> None:
     row.state = transition(PROPOSAL_TRANSITIONS, row.state, state, msg("The proposal"))
     row.decided_at, row.decided_by, row.decided_by_name = act.at, act.person_id, act.person_name
-    row.answer, row.taken = answer, taken
+    row.answer, row.taken = answer, accepted_text
     payload = {"answer": digest_bytes(answer.encode()) if answer else None}
     log.append(session, act, f"drafting:proposal:{state.value}", row.id, payload)
 

@@ -67,7 +67,10 @@ class UnplacedContent:
 
 @dataclass(eq=False)
 class AcceptedParagraph:
-    """A paragraph with all changes accepted. ``before`` is the index of the passage that precedes it."""
+    """A paragraph with all changes accepted. ``before`` is the index of the passage that precedes it.
+
+    ``atoms`` are its characters, and ``steps`` the edits that turn its passage into them.
+    """
 
     atoms: list[TrackedChar]
     style: str = ""
@@ -86,7 +89,10 @@ class AcceptedParagraph:
 
 
 class AcceptedText:
-    """The file's paragraphs with all changes accepted, and their mapping to the letter's passages."""
+    """The file's paragraphs with all changes accepted, and their mapping to the letter's passages.
+
+    ``some`` holds all of the letter's passages, and ``segments`` the file's paragraphs.
+    """
 
     def __init__(
         self, some: Sequence[DocxPassage], stream: Sequence[TrackedChar], untracked: ChangeAuthor
@@ -100,28 +106,28 @@ class AcceptedText:
         ]
         self._original_chars: dict[int, list[TrackedChar]] = defaultdict(list)
         self.segments = [AcceptedParagraph([])]
-        lists = set()
-        rows = 0
+        demand_list_ids = set()
+        row_count = 0
         for atom in stream:
             if atom.passage is not None:
                 if atom.ends is None:
                     self._original_chars[self.number(atom.passage)].append(atom)
                 elif atom.passage.kind is PassageKind.demand:
-                    lists.add(atom.ends.list_id)
+                    demand_list_ids.add(atom.ends.list_id)
             if atom.state is ChangeState.gone:
                 continue
-            if atom.image:  # It stays apart even if the paragraph mark before it was deleted.
+            if atom.image:  # It gets its own paragraph even if the mark before it was deleted.
                 self.segments.append(AcceptedParagraph([atom]))
             elif atom.ends is None:
                 self.segments[-1].atoms.append(atom)
             else:
                 self.segments[-1].style, self.segments[-1].list_id = atom.ends.style, atom.ends.list_id
                 cell = atom.ends.format.block
-                rows += cell.is_cell and not cell.column
-                self.segments[-1].format, self.segments[-1].row = atom.ends.format, rows * cell.is_cell
+                row_count += cell.is_cell and not cell.column
+                self.segments[-1].format, self.segments[-1].row = (atom.ends.format, row_count * cell.is_cell)
                 self.segments.append(AcceptedParagraph([]))
         self.segments = [segment for segment in self.segments if segment.text.strip()]
-        self._lists = lists - {"", "0"}
+        self._lists = demand_list_ids - {"", "0"}
         self.found = {
             number
             for number, atoms in self._original_chars.items()
@@ -153,21 +159,21 @@ class AcceptedText:
 
         Return the indexes of the assigned passages.
         """
-        shares = Counter(
-            (place, self.number(atom.passage))
-            for place, segment in enumerate(self.segments)
+        char_counts = Counter(
+            (segment_index, self.number(atom.passage))
+            for segment_index, segment in enumerate(self.segments)
             for atom in segment.atoms
             if atom.passage is not None and not atom.text.isspace()
         )
 
-        def weight(share: tuple[tuple[int, int], int]) -> tuple[bool, int, int]:
-            (place, number), count = share
-            return self.some[number].kind.is_block, -count, place
+        def sort_key(entry: tuple[tuple[int, int], int]) -> tuple[bool, int, int]:
+            (segment_index, number), count = entry
+            return self.some[number].kind.is_block, -count, segment_index
 
         assigned: set[int] = set()
-        for (place, number), _ in sorted(shares.items(), key=weight):
-            if self.segments[place].passage is None and number not in assigned:
-                self.segments[place].passage = number
+        for (segment_index, number), _ in sorted(char_counts.items(), key=sort_key):
+            if self.segments[segment_index].passage is None and number not in assigned:
+                self.segments[segment_index].passage = number
                 assigned.add(number)
         return assigned
 
@@ -197,35 +203,35 @@ class AcceptedText:
     def _list_edits(self, segment: AcceptedParagraph, number: int) -> list[CharEdit]:
         """Return the edits that turn passage *number* into *segment*, in file order."""
         originals = self._original_chars[number]
-        inside = {id(char) for char in segment.atoms}
-        both = sorted(
+        segment_char_ids = {id(char) for char in segment.atoms}
+        all_chars = sorted(
             {id(char): char for char in (*originals, *segment.atoms)}.values(), key=self._get_position
         )
-        cause: ChangeAuthor | None = None
+        author: ChangeAuthor | None = None
         edits = []
-        for atom in both:
-            step = to_char_edit(atom)
-            is_own = atom.passage is self.some[number]
-            if atom.state is ChangeState.same and not (is_own and id(atom) in inside):
-                cause = cause or self._find_mark_author(both)
-                if is_own:
-                    step = replace(step, state=ChangeState.gone, by=cause, note=None)
+        for atom in all_chars:
+            edit = to_char_edit(atom)
+            is_original = atom.passage is self.some[number]
+            if atom.state is ChangeState.same and not (is_original and id(atom) in segment_char_ids):
+                author = author or self._find_mark_author(all_chars)
+                if is_original:
+                    edit = replace(edit, state=ChangeState.gone, by=author, note=None)
                 else:
                     note = [
                         replace(char, state=ChangeState.added)
                         for char in atom.note or ()
                         if char.state is not ChangeState.gone
                     ]
-                    step = replace(step, state=ChangeState.added, by=cause, char=None, note=note or None)
-            edits.append(step)
+                    edit = replace(edit, state=ChangeState.added, by=author, char=None, note=note or None)
+            edits.append(edit)
         return edits
 
-    def _get_position(self, atom: TrackedChar) -> int:
-        return self._order[id(atom)]
+    def _get_position(self, char: TrackedChar) -> int:
+        return self._order[id(char)]
 
-    def _find_mark_author(self, atoms: Sequence[TrackedChar]) -> ChangeAuthor:
-        """Return the author of the changed paragraph mark nearest to *atoms*, who split or joined them."""
-        first, last = self._get_position(atoms[0]), self._get_position(atoms[-1])
+    def _find_mark_author(self, chars: Sequence[TrackedChar]) -> ChangeAuthor:
+        """Return the author of the changed paragraph mark nearest to *chars*, who split or joined them."""
+        first, last = self._get_position(chars[0]), self._get_position(chars[-1])
 
         def distance(mark: TrackedChar) -> int:
             return max(first - self._get_position(mark), self._get_position(mark) - last, 0)
@@ -243,31 +249,31 @@ class AcceptedText:
                 )
         new: dict[str, list[Block]] = defaultdict(list)
         section = ""
-        for place, segment in enumerate(self.segments):
+        for index, segment in enumerate(self.segments):
             if segment.passage is not None:
                 passage = self.some[segment.passage]
                 section = f"{passage.language}/{passage.place[0]}"
             elif old and not segment.row:
-                new[section].append(Block(str(place), BlockKind.paragraph, segment.text))
+                new[section].append(Block(str(index), BlockKind.paragraph, segment.text))
         pairs = match_blocks(to_sections(old), to_sections(new)) if old and new else {}
-        for place, number in sorted((int(new_id), int(old_id)) for (_, new_id), (_, old_id) in pairs.items()):
-            segment = self.segments[place]
+        for index, number in sorted((int(new_id), int(old_id)) for (_, new_id), (_, old_id) in pairs.items()):
+            segment = self.segments[index]
             preceding = [
                 other.passage
-                for other in self.segments[:place]
+                for other in self.segments[:index]
                 if other.passage is not None and not other.moved
             ]
             following = [
                 other.passage
-                for other in self.segments[place:]
+                for other in self.segments[index:]
                 if other.passage is not None and not other.moved
             ]
             if preceding and self.some[preceding[-1]].language != self.some[number].language:
                 continue
             segment.moved = not (preceding[-1:] < [number] and (not following or number < following[0]))
             segment.passage = number
-            by = find_author(segment.atoms) or UNKNOWN_AUTHOR
-            segment.steps = diff_char_edits(self.some[number].chars, segment.atoms, by)
+            author = find_author(segment.atoms) or UNKNOWN_AUTHOR
+            segment.steps = diff_char_edits(self.some[number].chars, segment.atoms, author)
 
     # --- Extracting changes ---
 
@@ -287,9 +293,9 @@ class AcceptedText:
                 if behind.kind is PassageKind.guide:
                     self._report(segment.text, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
                     continue
-                by = find_author(segment.atoms) or UNKNOWN_AUTHOR
+                author = find_author(segment.atoms) or UNKNOWN_AUTHOR
                 move = TextChange(ChangeKind.move, passage.place, behind=behind.place)
-                yield segment.before, ImportedChange(passage.language, move, by)
+                yield segment.before, ImportedChange(passage.language, move, author)
             if passage.kind is PassageKind.image or segment.atoms[0].image:
                 yield from ((segment.passage, change) for change in self._compare_image(segment, passage))
             else:
@@ -313,9 +319,9 @@ class AcceptedText:
         self, segment: AcceptedParagraph, passage: DocxPassage, number: int
     ) -> Iterator[tuple[int, ImportedChange]]:
         if passage.kind is PassageKind.guide:
-            added = "".join(step.text for step in segment.steps if step.state is ChangeState.added)
-            if added.strip():
-                self._report(added, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
+            added_text = "".join(step.text for step in segment.steps if step.state is ChangeState.added)
+            if added_text.strip():
+                self._report(added_text, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
             return
         try:
             steps, deadline = split_deadline_edit(passage, segment.steps)
@@ -324,16 +330,16 @@ class AcceptedText:
             return
         is_edited = any(step.state is not ChangeState.same or step.note is not None for step in steps)
         changes = extract_rewordings(passage, steps) if is_edited else []
-        for change, by in deadline.add_to(changes, passage) if deadline else changes:
+        for change, author in deadline.add_to(changes, passage) if deadline else changes:
             after = apply_to_source(passage.source, change)
             if after == passage.source and change.deadline is None:  # The same text was retyped.
                 continue
             problem = (check_block_text if passage.kind.is_block else check_heading_text)(after.strip())
             if problem is None:
-                yield number, ImportedChange(passage.language, change, by)
+                yield number, ImportedChange(passage.language, change, author)
             else:
                 changed_text = change.text or passage.source[change.start : change.end]
-                self.unplaced.append(UnplacedContent(changed_text, problem, by))
+                self.unplaced.append(UnplacedContent(changed_text, problem, author))
 
     def _iter_insertions(self, segments: Sequence[AcceptedParagraph]) -> Iterator[tuple[int, ImportedChange]]:
         """Yield a change for each consecutive new paragraph, and one for each run of new table cells."""
@@ -341,17 +347,17 @@ class AcceptedText:
         first_numbers: dict[tuple[int, str], int | None] = {}
         for _, grouped in groupby(segments, lambda segment: not segment.row and segment):
             group = list(grouped)
-            atoms = [atom for segment in group for atom in segment.atoms]
+            chars = [char for segment in group for char in segment.atoms]
             text = " | ".join(segment.text.strip() for segment in group)
-            if atoms[0].image:
-                self._report(atoms[0].image.description, _IMAGE_ERROR, atoms)
+            if chars[0].image:
+                self._report(chars[0].image.description, _IMAGE_ERROR, chars)
                 continue
             if anchor is None or self.some[anchor].kind is PassageKind.guide:
-                self._report(text, _BEFORE_FIRST_SECTION_ERROR, atoms)
+                self._report(text, _BEFORE_FIRST_SECTION_ERROR, chars)
                 continue
             blocks = [self._to_block(segment, anchor) for segment in group]
             if problem := self._check_insertion(group, blocks):
-                self._report(text, problem, atoms)
+                self._report(text, problem, chars)
                 continue
             if blocks[0].kind is BlockKind.item:
                 # Each is numbered like the first, so that the list starts there whichever is accepted.
@@ -360,9 +366,12 @@ class AcceptedText:
                 blocks = [
                     replace(item, number=first_numbers.setdefault((item.level, item.style), item.number))
                 ]
-            by = find_author(atoms) or self._find_mark_author(atoms)
-            before = self.some[anchor]
-            yield anchor, ImportedChange(before.language, make_insertion(before.place, fill_rows(blocks)), by)
+            by = find_author(chars) or self._find_mark_author(chars)
+            passage = self.some[anchor]
+            yield (
+                anchor,
+                ImportedChange(passage.language, make_insertion(passage.place, fill_rows(blocks)), by),
+            )
 
     def _to_block(self, segment: AcceptedParagraph, anchor: int) -> Block:
         block, text = segment.format.block, segment.text.strip()
@@ -386,9 +395,9 @@ class AcceptedText:
         if group[0].format.heading is not None:
             return _NEW_HEADING_ERROR
         if group[0].row:
-            known = {s.row: s.format.block.row for s in self.segments if s.row and s.passage is not None}
-            is_above_table = not blocks[0].row and known.get(group[-1].row + 1)
-            if is_above_table or any(segment.row in known for segment in group):
+            known_rows = {s.row: s.format.block.row for s in self.segments if s.row and s.passage is not None}
+            is_above_table = not blocks[0].row and known_rows.get(group[-1].row + 1)
+            if is_above_table or any(segment.row in known_rows for segment in group):
                 return _TABLE_ERROR
         return next(filter(None, (check_block_text(block.text) for block in blocks)), None)
 
@@ -403,5 +412,5 @@ class AcceptedText:
         else:
             self.unplaced.append(UnplacedContent(passage.text, _HEADING_REMOVED_ERROR, by))
 
-    def _report(self, text: str, why: LazyMessage, atoms: Sequence[TrackedChar]) -> None:
-        self.unplaced.append(UnplacedContent(text.strip(), why, find_author(atoms)))
+    def _report(self, text: str, reason: LazyMessage, chars: Sequence[TrackedChar]) -> None:
+        self.unplaced.append(UnplacedContent(text.strip(), reason, find_author(chars)))

@@ -30,7 +30,7 @@ def align_char_stream(
     names: Mapping[tuple[str, PassageLocation], str],
     untracked: ChangeAuthor,
 ) -> list[TrackedChar]:
-    """Link the stream's characters to their passages, attributing untracked changes to *untracked*."""
+    """Link the stream's characters to the passages *some*, attributing untracked changes to *untracked*."""
     paragraphs = _split_original_paragraphs(stream)
     texts = [_get_original_text(chars) for chars in paragraphs]
     matched = _keep_ordered_matches(_match_paragraphs(paragraphs, texts, some, names))
@@ -46,9 +46,9 @@ def align_char_stream(
 def _split_original_paragraphs(stream: Sequence[TrackedChar]) -> list[list[TrackedChar]]:
     """Split the stream into paragraphs as they were before the tracked changes."""
     paragraphs: list[list[TrackedChar]] = [[]]
-    for atom in stream:
-        paragraphs[-1].append(atom)
-        if atom.ends is not None and atom.state is not ChangeState.added:
+    for char in stream:
+        paragraphs[-1].append(char)
+        if char.ends is not None and char.state is not ChangeState.added:
             paragraphs.append([])
     return [paragraph for paragraph in paragraphs if paragraph]
 
@@ -67,30 +67,30 @@ def _match_paragraphs(
     matches: dict[int, int] = {}
     unmatched = dict(enumerate(passages))
 
-    def take(paragraph: int, passage: int) -> None:
+    def record_match(paragraph: int, passage: int) -> None:
         if paragraph not in matches and passage in unmatched:
             matches[paragraph] = passage
             del unmatched[passage]
 
-    numbers = {
+    indexes = {
         names[candidate.language, candidate.place]: number for number, candidate in enumerate(passages)
     }
     for number, paragraph in enumerate(paragraphs):
-        for name in (name for atom in paragraph if atom.ends for name in atom.ends.names if name in numbers):
-            bookmarked = passages[numbers[name]]
+        for name in (name for char in paragraph if char.ends for name in char.ends.names if name in indexes):
+            bookmarked = passages[indexes[name]]
             if texts[number] and (
                 bookmarked.kind in {PassageKind.guide, PassageKind.cell}
                 or Indel.normalized_similarity(texts[number], bookmarked.text) >= MIN_SIMILARITY
             ):
-                take(number, numbers[name])
-    equal: dict[str, list[int]] = defaultdict(list)
+                record_match(number, indexes[name])
+    indexes_by_text: dict[str, list[int]] = defaultdict(list)
     for passage, candidate in unmatched.items():
-        equal[candidate.text].append(passage)
+        indexes_by_text[candidate.text].append(passage)
     for number, text in enumerate(texts):
-        if text and number not in matches and equal.get(text):
-            take(number, equal[text].pop(0))
+        if text and number not in matches and indexes_by_text.get(text):
+            record_match(number, indexes_by_text[text].pop(0))
     for number, passage in _match_by_similarity(texts, passages, matches, unmatched):
-        take(number, passage)
+        record_match(number, passage)
     return matches
 
 
@@ -102,17 +102,17 @@ def _match_by_similarity(
 ) -> Iterator[tuple[int, int]]:
     """Yield (paragraph index, passage index) for the remaining paragraphs, matched by similarity."""
 
-    def section(candidate: DocxPassage) -> str:
+    def section_key(candidate: DocxPassage) -> str:
         return f"{candidate.language}/{candidate.place[0]}"
 
     old: dict[str, list[Block]] = defaultdict(list)
     for number, candidate in unmatched.items():
-        old[section(candidate)].append(Block(str(number), BlockKind.paragraph, candidate.text))
+        old[section_key(candidate)].append(Block(str(number), BlockKind.paragraph, candidate.text))
     new: dict[str, list[Block]] = defaultdict(list)
-    current_section = section(passages[0])
+    current_section = section_key(passages[0])
     for number, text in enumerate(texts):
         if number in matches:
-            current_section = section(passages[matches[number]])
+            current_section = section_key(passages[matches[number]])
         elif text.strip():
             new[current_section].append(Block(str(number), BlockKind.paragraph, text))
     if len(unmatched) * (len(texts) - len(matches)) > _MAX_PAIRS:
@@ -128,19 +128,19 @@ def to_sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
 
 def _keep_ordered_matches(matched: Mapping[int, int]) -> dict[int, int]:
     """Return the largest subset of *matched* that is in the letter's order. The rest were moved."""
-    in_file = [matched[paragraph] for paragraph in sorted(matched)]
-    unmoved = find_unmoved(sorted(in_file), in_file, [1] * len(in_file))
+    file_order = [matched[paragraph] for paragraph in sorted(matched)]
+    unmoved = find_unmoved(sorted(file_order), file_order, [1] * len(file_order))
     return {paragraph: passage for paragraph, passage in matched.items() if passage in unmoved}
 
 
 def _mark_as_inserted(paragraph: Sequence[TrackedChar], untracked: ChangeAuthor) -> Iterator[TrackedChar]:
     """Mark a paragraph that matches no passage as an untracked insertion."""
-    for atom in paragraph:
-        if atom.state is ChangeState.same:
-            atom.state, atom.by = ChangeState.added, untracked
-            yield atom
-        elif atom.state is ChangeState.added or atom.ends is not None:
-            yield atom
+    for char in paragraph:
+        if char.state is ChangeState.same:
+            char.state, char.by = ChangeState.added, untracked
+            yield char
+        elif char.state is ChangeState.added or char.ends is not None:
+            yield char
 
 
 def _link_to_passage(
@@ -148,49 +148,49 @@ def _link_to_passage(
 ) -> Iterator[TrackedChar]:
     """Link a paragraph's characters to those of *passage*, marking differences as untracked changes."""
     if passage.kind is PassageKind.guide:  # Its wording may have changed since the export.
-        for atom in paragraph:
-            atom.passage = passage if atom.state is ChangeState.same else None
-            yield atom
+        for char in paragraph:
+            char.passage = passage if char.state is ChangeState.same else None
+            yield char
         return
     steps = diff_char_states(passage.text, text)
-    for atom in paragraph:
-        if atom.state is ChangeState.added:
-            yield atom
-        elif atom.ends is not None:
+    for char in paragraph:
+        if char.state is ChangeState.added:
+            yield char
+        elif char.ends is not None:
             yield from _mark_as_deleted(steps, passage, untracked)
-            atom.passage = passage
-            yield atom
+            char.passage = passage
+            yield char
         else:
-            state, place = next(steps)
+            state, index = next(steps)
             while state is ChangeState.gone:
-                yield from _mark_as_deleted([(state, place)], passage, untracked)
-                state, place = next(steps)
+                yield from _mark_as_deleted([(state, index)], passage, untracked)
+                state, index = next(steps)
             if (
                 state is ChangeState.same
-                and atom.state is ChangeState.same
-                and atom.link != passage.chars[place].link
+                and char.state is ChangeState.same
+                and char.link != passage.chars[index].link
             ):
-                # A new link address is a change of content, unlike bold or italic.
-                yield from _mark_as_deleted([(state, place)], passage, untracked)
-                atom.state, atom.by = ChangeState.added, untracked
-                yield atom
+                # A new link URL is a change of content, unlike bold or italic.
+                yield from _mark_as_deleted([(state, index)], passage, untracked)
+                char.state, char.by = ChangeState.added, untracked
+                yield char
             elif state is ChangeState.same:
-                atom.passage, atom.char = passage, passage.chars[place]
-                yield atom
-            elif atom.state is ChangeState.same:
-                atom.state, atom.by = ChangeState.added, untracked
-                yield atom
+                char.passage, char.char = passage, passage.chars[index]
+                yield char
+            elif char.state is ChangeState.same:
+                char.state, char.by = ChangeState.added, untracked
+                yield char
             # Otherwise an untracked insertion was removed by a tracked deletion.
     yield from _mark_as_deleted(steps, passage, untracked)
 
 
 def _mark_as_deleted(
-    steps: Iterable[tuple[ChangeState, int]], passage: DocxPassage, by: ChangeAuthor
+    steps: Iterable[tuple[ChangeState, int]], passage: DocxPassage, author: ChangeAuthor
 ) -> Iterator[TrackedChar]:
     """Yield deletions for the characters of the passage that are missing from the file."""
-    for _state, place in steps:
-        char = passage.chars[place]
-        yield TrackedChar(char.text, ChangeState.gone, by, passage=passage, char=char)
+    for _state, index in steps:
+        char = passage.chars[index]
+        yield TrackedChar(char.text, ChangeState.gone, author, passage=passage, char=char)
 
 
 _MIN_UNCHANGED_LENGTH: Final = 3
@@ -199,14 +199,14 @@ _MIN_UNCHANGED_LENGTH: Final = 3
 
 def diff_char_states(old: str, new: str) -> Iterator[tuple[ChangeState, int]]:
     """Diff by word and yield (state, index in *old*) per character. The index is 0 for insertions."""
-    before, after = split_tokens(old), split_tokens(new)
-    at, steps = 0, list(Indel.opcodes(before, after))
+    old_tokens, new_tokens = split_tokens(old), split_tokens(new)
+    offset, steps = 0, list(Indel.opcodes(old_tokens, new_tokens))
     for number, step in enumerate(steps):
-        text = "".join(before[step.src_start : step.src_end])
+        text = "".join(old_tokens[step.src_start : step.src_end])
         is_island = 0 < number < len(steps) - 1 and len(text.strip()) < _MIN_UNCHANGED_LENGTH
         if step.tag == "equal" and not is_island:
-            yield from ((ChangeState.same, at + n) for n in range(len(text)))
+            yield from ((ChangeState.same, offset + n) for n in range(len(text)))
         else:
-            yield from ((ChangeState.gone, at + n) for n in range(len(text)))
-            yield from ((ChangeState.added, 0) for _ in "".join(after[step.dest_start : step.dest_end]))
-        at += len(text)
+            yield from ((ChangeState.gone, offset + n) for n in range(len(text)))
+            yield from ((ChangeState.added, 0) for _ in "".join(new_tokens[step.dest_start : step.dest_end]))
+        offset += len(text)

@@ -84,7 +84,7 @@ class DocxBody:
         """Append one language of *document*, with section and paragraph numbers if *numbered*."""
         head, sections = split_head(document.sections[language])
         self._numbering = number_text(sections, language) if numbered else Numbering()
-        counted = _list_counted_sections(split_at_signature(sections)[0]) if numbered else frozenset()
+        counted_ids = _list_counted_sections(split_at_signature(sections)[0]) if numbered else frozenset()
         outline_id = len(self._lists) + 1
         if numbered:
             self._lists.append(_build_outline_definition(outline_id, self._numbering))
@@ -94,7 +94,7 @@ class DocxBody:
         self.root.append(self._paragraph(language, ("", "")))
         for section in sections:
             if section.heading:
-                in_list = (outline_id, HEADING_LEVEL) if section.id in counted else None
+                in_list = (outline_id, HEADING_LEVEL) if section.id in counted_ids else None
                 style = f"{APPENDIX_STYLE if section.appendix else 'Heading'}{section.level}"
                 self.root.append(self._paragraph(language, (section.id, ""), style, in_list))
             for node in nest_blocks(section.blocks):
@@ -122,18 +122,18 @@ class DocxBody:
         self, language: str, place: PassageLocation, style: str = "", in_list: tuple[int, int] | None = None
     ) -> Any:
         """Return a bookmarked paragraph. *in_list* is the id and level of its automatic number."""
-        passage, mark = self._passages[language, place], str(next(self._marks))
+        passage, bookmark_id = self._passages[language, place], str(next(self._marks))
         properties = _build_style(style or STYLE_IDS[passage.kind])
         if in_list is not None:
             list_id, level = map(str, in_list)
             properties.append(w.numPr(build_val_element("ilvl", level), build_val_element("numId", list_id)))
-        start = set_attributes(w.bookmarkStart(), id=mark, name=self._names[language, place])
+        start = set_attributes(w.bookmarkStart(), id=bookmark_id, name=self._names[language, place])
         if body_image := passage.block and passage.block.image:
             image_id = self.images.setdefault(body_image.file, f"image{len(self.images) + 1}")
-            runs = [w.r(build_drawing(body_image, passage.source, mark, image_id))]
+            runs = [w.r(build_drawing(body_image, passage.source, bookmark_id, image_id))]
         else:
             runs = list(self._runs(passage.chars, language))
-        return w.p(properties, start, *runs, set_attributes(w.bookmarkEnd(), id=mark))
+        return w.p(properties, start, *runs, set_attributes(w.bookmarkEnd(), id=bookmark_id))
 
     def _list(self, language: str, section_id: str, node: ListNode) -> Iterator[Any]:
         """Yield a list's paragraphs. The demands of one language share their numbering."""
@@ -164,10 +164,10 @@ class DocxBody:
         return table
 
     def _runs(self, chars: Sequence[SourceChar], language: str) -> Iterator[Any]:
-        for url, linked in groupby(chars, lambda char: char.link):
+        for url, link_chars in groupby(chars, lambda char: char.link):
             runs: list[Any] = []
             for (is_note, bold, emphasis), group in groupby(
-                linked, lambda c: (bool(c.note), c.bold, c.emphasis)
+                link_chars, lambda c: (bool(c.note), c.bold, c.emphasis)
             ):
                 if is_note:
                     runs += [self._note(char.note or (), language) for char in group]
@@ -238,8 +238,8 @@ def _list_label_patterns(numbering: Numbering) -> tuple[str, str]:
 
 def _list_counted_sections(sections: Sequence[Section]) -> frozenset[str]:
     """Return the ids of the sections whose headings restart the paragraph numbers."""
-    top = min((section.level for section in sections if section.heading), default=0)
-    return frozenset(section.id for section in sections if section.heading and section.level == top)
+    top_level = min((section.level for section in sections if section.heading), default=0)
+    return frozenset(section.id for section in sections if section.heading and section.level == top_level)
 
 
 def _build_outline_definition(list_id: int, numbering: Numbering) -> Any:
@@ -265,11 +265,11 @@ def _build_list_definition(list_id: int, node: ListNode, demand_style: str) -> A
         style = node.style if is_own or node.style == BULLET else _NESTED_STYLES[level % len(_NESTED_STYLES)]
         if node.style == DEMAND_STYLE and not level:
             style = demand_style
-        first = style.strip("().")
+        numeral = style.strip("().")
         element = w.lvl(
             build_val_element("start", str(node.start if is_own else 1)),
-            build_val_element("numFmt", NUMBER_FORMATS.get(first, "bullet")),
-            build_val_element("lvlText", "•" if style == BULLET else style.replace(first, f"%{level + 1}")),
+            build_val_element("numFmt", NUMBER_FORMATS.get(numeral, "bullet")),
+            build_val_element("lvlText", "•" if style == BULLET else style.replace(numeral, f"%{level + 1}")),
             build_val_element("lvlJc", "left"),
             w.pPr(set_attributes(w.ind(), left=str(_INDENT * (level + 1)), hanging=str(_INDENT))),
         )

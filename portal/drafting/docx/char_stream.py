@@ -90,7 +90,7 @@ class ParagraphMark:
 
 @dataclass
 class DocxComment:
-    """A Word comment and the characters that it refers to."""
+    """A Word comment and the characters (``atoms``) that it refers to."""
 
     text: str
     by: ChangeAuthor
@@ -179,7 +179,7 @@ _HYPERLINK_FIELD: Final = re.compile(r'\s*HYPERLINK\s+"([^"]+)"(?:\s+\\l\s+"([^"
 
 
 class CharStreamReader:
-    """A reader for a document body. It also fills in the range of each of *remarks*, keyed by comment id.
+    """A reader for a document body. It also fills in the range of each comment in *remarks*, keyed by id.
 
     *untracked* is the author of deletions that were made by striking text through. It is given only when the
     file is compared with a letter. *images* holds the image files by relationship id.
@@ -287,21 +287,21 @@ class CharStreamReader:
             if (name := get_local_name(child)) in _CHANGES
         }
         names = [child.get(f"{{{W}}}name", "") for child in element.iter(f"{{{W}}}bookmarkStart")]
-        ending = ParagraphMark(
+        end_mark = ParagraphMark(
             get_val_attribute(properties, "pStyle"),
             get_val_attribute(properties, "numPr", "numId"),
             (*self._names, *names),
             self._formatting.describe_paragraph(properties, counted=ChangeState.gone not in changes),
         )
         self._names.clear()
-        is_plain = ending.format.heading is None and ending.format.block.kind is not BlockKind.quote
+        is_plain = end_mark.format.heading is None and end_mark.format.block.kind is not BlockKind.quote
         self._inherited = {
             name: child
-            for name, child in self._formatting.list_run_properties(None, ending.style).items()
+            for name, child in self._formatting.list_run_properties(None, end_mark.style).items()
             if (styled and is_plain) or (name == "caps" and self._untracked is None)
         }
         chars = list(self._read_inline(element, ChangeState.same, None))
-        mark = TrackedChar("\n", ChangeState.same, ends=ending)
+        mark = TrackedChar("\n", ChangeState.same, ends=end_mark)
         if len(changes) > 1:
             return chars  # The mark was inserted and then deleted, so neither version has it.
         for state, change in changes.items():
@@ -352,33 +352,33 @@ class CharStreamReader:
 
     def _read_run(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         properties = self._inherited | self._formatting.list_run_properties(find_child(element, "rPr"), "")
-        on = {name for name, child in properties.items() if is_switched_on(child)}
+        enabled = {name for name, child in properties.items() if is_switched_on(child)}
         text = extract_element_text(element)
-        is_removed = on & {"strike", "dstrike", "vanish"} and state is not ChangeState.gone
+        is_removed = enabled & {"strike", "dstrike", "vanish"} and state is not ChangeState.gone
         if is_removed and (text or next(element.iter(*_TEXTLESS_CONTENT), None) is not None):
-            self._report(Loss.hidden_text if "vanish" in on else Loss.struck_text, text, by)
+            self._report(Loss.hidden_text if "vanish" in enabled else Loss.struck_text, text, by)
             if state is ChangeState.added:
                 return
             state, by = ChangeState.gone, self._untracked
         link = self._get_link(text)
-        position = properties["vertAlign"].get(f"{{{W}}}val", "") if "vertAlign" in on else ""
+        position = properties["vertAlign"].get(f"{{{W}}}val", "") if "vertAlign" in enabled else ""
         if text.strip() and state is not ChangeState.gone and not self._fields:
-            self.loose += [FloatingContent(text, by, loss) for name, loss in _LOST_STYLES if name in on]
+            self.loose += [FloatingContent(text, by, loss) for name, loss in _LOST_STYLES if name in enabled]
         if position in {"superscript", "subscript"}:
             self._convert_script_digits(element, by, raised=position == "superscript")
-        open_comments = [self._comments[remark] for remark in sorted(self._open & self._comments.keys())]
+        open_comments = [self._comments[comment] for comment in sorted(self._open & self._comments.keys())]
         font = get_font_name(properties.get("rFonts"))
         for child in element:
-            for atom in self._read_run_child(child, state, by, font, is_upper="caps" in on):
-                if atom.note is None and get_local_name(child) not in _CONTAINER_TAGS:
-                    atom.emphasis, atom.bold, atom.link = bool(on & {"i", "em"}), "b" in on, link
+            for char in self._read_run_child(child, state, by, font, is_upper="caps" in enabled):
+                if char.note is None and get_local_name(child) not in _CONTAINER_TAGS:
+                    char.emphasis, char.bold, char.link = bool(enabled & {"i", "em"}), "b" in enabled, link
                 self._commented_length += len(open_comments)
                 if self._commented_length > MAX_COMMENTED_CHARACTERS:
                     raise OverflowError
-                for remark in open_comments:
-                    remark.atoms.append(atom)
-                self._last = atom
-                yield atom
+                for comment in open_comments:
+                    comment.atoms.append(char)
+                self._last = char
+                yield char
 
     def _convert_script_digits(self, run: Any, by: ChangeAuthor | None, *, raised: bool) -> None:
         for element in run.iterfind(f"{{{W}}}t"):
@@ -419,9 +419,9 @@ class CharStreamReader:
         elif name in _CONTAINER_TAGS:
             yield from self._read_inline(element, state, by)
         elif name == "commentReference":
-            remark = self._comments.get(element.get(f"{{{W}}}id", ""))
-            if remark is not None and not remark.atoms and self._last is not None:
-                remark.atoms.append(self._last)  # A comment without a range refers to the last character.
+            comment = self._comments.get(element.get(f"{{{W}}}id", ""))
+            if comment is not None and not comment.atoms and self._last is not None:
+                comment.atoms.append(self._last)  # A comment without a range refers to the last character.
         else:
             self._read_marker(element, state, by)
 
@@ -429,9 +429,9 @@ class CharStreamReader:
         self.read += len(text)
         if self.read > MAX_CHARACTERS:
             raise OverflowError
-        plain = text.isprintable()  # Fast path: most text is entirely printable.
+        is_printable = text.isprintable()  # Fast path: most text is entirely printable.
         for character in text:
-            if plain or find_unprintable(character) is None:
+            if is_printable or find_unprintable(character) is None:
                 yield TrackedChar(character, state, by)
             elif character.isspace():
                 yield TrackedChar(" ", state, by)
@@ -440,12 +440,12 @@ class CharStreamReader:
 
     def _read_note(self, element: Any) -> list[TrackedChar]:
         """Return a footnote's characters, joining its paragraphs with spaces. Its images are reported."""
-        outer = self._fields, self._inherited, self._images
+        saved_state = self._fields, self._inherited, self._images
         self._fields, self._inherited, self._images = [], {}, {}
         chars: list[TrackedChar] = []
         for paragraph in self._iter_children(element, "p"):
             if chars:
                 chars.append(TrackedChar(" ", chars[-1].state, chars[-1].by))
             chars += self._read_inline(paragraph, ChangeState.same, None)
-        self._fields, self._inherited, self._images = outer
+        self._fields, self._inherited, self._images = saved_state
         return list(dropwhile(lambda char: char.text.isspace(), chars))

@@ -34,7 +34,7 @@ class DeadlineEdit:
     def add_to(
         self, changes: Sequence[tuple[TextChange, ChangeAuthor]], passage: DocxPassage
     ) -> list[tuple[TextChange, ChangeAuthor]]:
-        """Return *changes* with the deadline, so that a replacement that reaches into it stays whole."""
+        """Return *changes* with the deadline, without splitting a replacement that extends into it."""
         if self.is_joined and changes:
             *others, (last, by) = changes
             return [*others, (replace(last, deadline=self.deadline), by)]
@@ -47,25 +47,25 @@ def split_deadline_edit(
     """Separate the edits of a demand's text from a change to its deadline. Raises `UnreadableDeadline`."""
     if passage.kind is not PassageKind.demand or passage.block is None:
         return list(steps), None
-    old = passage.block.deadline.isoformat() if passage.block.deadline else ""
-    marked = [n for n, step in enumerate(steps) if step.char is not None and step.char.start is None]
-    if marked and all(step.state is ChangeState.same for step in steps[marked[0] : marked[-1] + 1]):
-        return [*steps[: marked[0]], *steps[marked[-1] + 1 :]], None
+    old_deadline = passage.block.deadline.isoformat() if passage.block.deadline else ""
+    in_mark = [n for n, step in enumerate(steps) if step.char is not None and step.char.start is None]
+    if in_mark and all(step.state is ChangeState.same for step in steps[in_mark[0] : in_mark[-1] + 1]):
+        return [*steps[: in_mark[0]], *steps[in_mark[-1] + 1 :]], None
     remaining = [n for n, step in enumerate(steps) if step.state is not ChangeState.gone]
     match = _BRACKETED.search("".join(steps[n].text for n in remaining))
-    new = _parse_date(match[1], passage.language) if match else ""
+    new_deadline = _parse_date(match[1], passage.language) if match else ""
     suffix = set(remaining[match.start() :]) if match else set()
-    by = next(
+    author = next(
         (step.by for step in steps[::-1] if step.by and step.state is not ChangeState.same), UNKNOWN_AUTHOR
     )
-    text = [
-        replace(step, state=ChangeState.added, char=None, by=by) if n in marked else step
+    text_edits = [
+        replace(step, state=ChangeState.added, char=None, by=author) if n in in_mark else step
         for n, step in enumerate(steps)
-        if (n not in suffix or (step.char is not None and n not in marked))
-        and not (n in marked and step.state is ChangeState.gone)
+        if (n not in suffix or (step.char is not None and n not in in_mark))
+        and not (n in in_mark and step.state is ChangeState.gone)
     ]
-    is_joined = bool(text) and text[-1].state is not ChangeState.same
-    return text, None if new == old else DeadlineEdit(new, by, is_joined)
+    is_joined = bool(text_edits) and text_edits[-1].state is not ChangeState.same
+    return text_edits, None if new_deadline == old_deadline else DeadlineEdit(new_deadline, author, is_joined)
 
 
 def _parse_date(text: str, language: str) -> str:

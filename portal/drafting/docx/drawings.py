@@ -48,11 +48,11 @@ def read_drawing(element: Any, files: Mapping[str, bytes]) -> DocxImage | None:
     """
 
     def get(path: str, name: str, default: str = "") -> str:
-        found = element.find(path)
-        return default if found is None else str(found.get(name, default))
+        child = element.find(path)
+        return default if child is None else str(child.get(name, default))
 
-    image, legacy = ".//{*}graphicData/{*}pic", "{*}shape/{*}imagedata"
-    data = files.get(get(f"{image}//{{*}}blip", f"{{{R}}}embed") or get(legacy, f"{{{R}}}id"), b"")
+    image_path, legacy_path = ".//{*}graphicData/{*}pic", "{*}shape/{*}imagedata"
+    data = files.get(get(f"{image_path}//{{*}}blip", f"{{{R}}}embed") or get(legacy_path, f"{{{R}}}id"), b"")
     numbers = [*(get(".//{*}srcRect", side, "0") for side in "ltrb"), get(".//{*}xfrm", "rot", "0")]
     if (
         not data.startswith(_SIGNATURES)
@@ -60,7 +60,7 @@ def read_drawing(element: Any, files: Mapping[str, bytes]) -> DocxImage | None:
         or not all(re.fullmatch("-?[0-9]{1,9}", number) for number in numbers)
         or {"1", "true"}
         & {get(".//{*}xfrm", "flipH"), get(".//{*}xfrm", "flipV"), get(".//{*}docPr", "hidden")}
-        or any(get(legacy, f"crop{side}") for side in ("left", "top", "right", "bottom"))
+        or any(get(legacy_path, f"crop{side}") for side in ("left", "top", "right", "bottom"))
     ):
         return None
     text = get(".//{*}docPr", "descr") or get(".//{*}docPr", "title") or get("{*}shape", "alt")

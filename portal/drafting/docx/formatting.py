@@ -150,7 +150,7 @@ class WordFormatting:
             counters[level] += 1
         else:
             counters[level] = parse_number(get_val_attribute(definition, "start"), 1)
-        for deeper in [other for other in counters if other > level]:
+        for deeper in [other_level for other_level in counters if other_level > level]:
             del counters[deeper]
         if definition is None:
             return Block("", BlockKind.item, "", counters[level], level=level, style="(a)"), ""
@@ -158,17 +158,17 @@ class WordFormatting:
             return _read_bullet(definition, level)
 
         def format_numeral(match: re.Match[str]) -> str:
-            other = int(match[1]) - 1
-            number_format = get_val_attribute(self._find_level(list_id, other)[0], "numFmt")
-            return _format_numeral(number_format, counters.get(other, 1))
+            other_level = int(match[1]) - 1
+            number_format = get_val_attribute(self._find_level(list_id, other_level)[0], "numFmt")
+            return _format_numeral(number_format, counters.get(other_level, 1))
 
         label = re.sub(r"%([1-9])", format_numeral, get_val_attribute(definition, "lvlText")[:40]).strip()
         first = _NUMERALS.get(get_val_attribute(definition, "numFmt"), "1")
-        plain = label.translate(str.maketrans("（）．", "()."))
+        ascii_label = label.translate(str.maketrans("（）．", "()."))
         for style in (first, f"{first}.", f"({first})"):
             if lists.can_number(style, counters[level]):
                 expected = lists.format_label(style, counters[level])
-                if plain in {expected, expected.removeprefix("("), expected.removesuffix(".")}:
+                if ascii_label in {expected, expected.removeprefix("("), expected.removesuffix(".")}:
                     return Block("", BlockKind.item, "", counters[level], level=level, style=style), label
         return None, label
 
@@ -180,10 +180,10 @@ class WordFormatting:
         for style in self._iter_styles(get_val_attribute(definition, "numStyleLink")):
             linked = self._lists.get(get_val_attribute(style, "pPr", "numPr", "numId"))
             definition = self._definitions.get(get_val_attribute(linked, "abstractNumId"), definition)
-        found = find_child(override, "lvl")
-        if found is None:
-            found = _index_children(definition, "lvl", "ilvl").get(str(level))
-        return found, get_val_attribute(override, "startOverride")
+        level_element = find_child(override, "lvl")
+        if level_element is None:
+            level_element = _index_children(definition, "lvl", "ilvl").get(str(level))
+        return level_element, get_val_attribute(override, "startOverride")
 
 
 def _read_bullet(definition: Any, level: int) -> tuple[Block | None, str]:

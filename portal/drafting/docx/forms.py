@@ -30,8 +30,8 @@ def _read_legacy_field(start: Any) -> str:
         checked = find_child(box, "checked")
         return "☒" if is_switched_on(find_child(box, "default") if checked is None else checked) else "☐"
     choices = find_child(start, "ffData", "ddList")
-    chosen = parse_number(get_val_attribute(choices, "result") or get_val_attribute(choices, "default"))
-    return get_val_attribute(choices, f"listEntry[{chosen + 1}]")
+    index = parse_number(get_val_attribute(choices, "result") or get_val_attribute(choices, "default"))
+    return get_val_attribute(choices, f"listEntry[{index + 1}]")
 
 
 def bracket_placeholders(root: Any) -> Iterator[str]:
@@ -39,8 +39,8 @@ def bracket_placeholders(root: Any) -> Iterator[str]:
 
     The brackets show where text is missing, and the readiness checks report them until it is filled in.
     """
-    unfilled = ".//w:sdt[w:sdtPr/w:showingPlcHdr][not(w:sdtPr/*[local-name() = 'checkbox'])]"
-    for control in root.xpath(unfilled, namespaces={"w": W}):
+    unfilled_xpath = ".//w:sdt[w:sdtPr/w:showingPlcHdr][not(w:sdtPr/*[local-name() = 'checkbox'])]"
+    for control in root.xpath(unfilled_xpath, namespaces={"w": W}):
         texts = control.xpath(".//w:t[normalize-space()]", namespaces={"w": W})
         if texts and is_switched_on(flag := find_child(control, "sdtPr", "showingPlcHdr")):
             yield "".join(control.xpath(".//w:t/text()", namespaces={"w": W}))

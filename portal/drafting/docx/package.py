@@ -46,7 +46,8 @@ def make_file_error(sentence: LazyMessage) -> ValidationError:
 class DocxParts:
     """The parsed XML parts of a file. ``about`` holds its document properties by name.
 
-    ``images`` holds the body's image files, which are not decoded, by relationship id.
+    ``images`` holds the body's image files, which are not decoded, by relationship id. ``others`` holds the
+    headers and footers.
     """
 
     body: Any
@@ -92,13 +93,13 @@ class _Package:
 
     def read_parts(self) -> DocxParts:
         self._reject_macros()
-        main = next((path for kind, path, _ in self._relations("") if kind == "officeDocument"), "")
-        document = self._xml_with_links(main) if main in self._names else None
+        main_path = next((path for kind, path, _ in self._relations("") if kind == "officeDocument"), "")
+        document = self._xml_with_links(main_path) if main_path in self._names else None
         body = None if document is None else document.find(f"{{{W}}}body")
         if body is None:
             raise make_file_error(msg("The file is damaged or is not a Word document (.docx)."))
         parts: dict[str, list[Any]] = {}
-        relations = list(self._relations(main))
+        relations = list(self._relations(main_path))
         for kind, path, _ in relations:
             if kind in _PART_TYPES and path in self._names:
                 parts.setdefault(kind, []).append(self._xml_with_links(path))
@@ -108,7 +109,7 @@ class _Package:
             for root in parts.get(kind, ())
             for note in root
         }
-        others = (*parts.get("header", ()), *parts.get("footer", ()))
+        headers_footers = (*parts.get("header", ()), *parts.get("footer", ()))
         comments, styles, numbering = (
             parts.get(kind, [None])[0] for kind in ("comments", "styles", "numbering")
         )
@@ -120,7 +121,7 @@ class _Package:
             and path in self._names
             and self._archive.getinfo(path).file_size <= self._bytes_left
         }
-        return DocxParts(body, notes, comments, others, properties, styles, numbering, images)
+        return DocxParts(body, notes, comments, headers_footers, properties, styles, numbering, images)
 
     def _xml_with_links(self, part: str) -> Any:
         """Parse a part, and copy each hyperlink's target to its `URL_ATTRIBUTE`."""

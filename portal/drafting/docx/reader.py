@@ -86,9 +86,9 @@ def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxI
     Passing all changes of a language to `edits.apply_changes` gives the file's text with all tracked changes
     accepted. Raises `ValidationError` if the file is too long or contains a different text.
     """
-    remarks = _parse_comments(file.comments)
+    word_comments = _parse_comments(file.comments)
     untracked = ChangeAuthor(file.about.get("lastModifiedBy", ""), None, tracked=False)
-    stream, reader = read_char_stream(file, remarks, untracked)
+    stream, reader = read_char_stream(file, word_comments, untracked)
     docx_passages = list_docx_passages(document, revision)
     text = AcceptedText(
         docx_passages,
@@ -102,13 +102,13 @@ def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxI
         )
     text.assign_passages()
     changes = sorted(text.changes(), key=lambda item: (item[0], item[1].change.kind is ChangeKind.insert))
-    comments, lost = _place_comments(remarks, text)
+    comments, unplaced_comments = _place_comments(word_comments, text)
     return DocxImportResult(
         tuple(change for _, change in changes),
         tuple(comments),
         (
             *text.unplaced,
-            *lost,
+            *unplaced_comments,
             *_report_floating_content(reader.loose),
             *_report_header_insertions(file.others),
         ),
@@ -138,27 +138,27 @@ def _find_recognized_languages(text: AcceptedText) -> set[str]:
         (n, passage.language) for n, passage in enumerate(text.some) if passage.kind.is_block and passage.text
     ]
     totals = Counter(language for _, language in blocks)
-    found = Counter(language for number, language in blocks if number in text.found)
-    return {language for language, count in found.items() if count >= MIN_RECOGNIZED_SHARE * totals[language]}
+    hits = Counter(language for number, language in blocks if number in text.found)
+    return {language for language, count in hits.items() if count >= MIN_RECOGNIZED_SHARE * totals[language]}
 
 
 def _count_restyled_passages(stream: Sequence[TrackedChar]) -> int:
     """Count the passages whose bold, italic or list formatting differs from the letter's."""
     restyled = set()
-    for atom in stream:
-        if atom.passage is None or atom.passage.block is None or atom.state is not ChangeState.same:
+    for char in stream:
+        if char.passage is None or char.passage.block is None or char.state is not ChangeState.same:
             continue
-        if atom.ends is not None:
-            old, new = atom.passage.block, atom.ends.format.block
+        if char.ends is not None:
+            old, new = char.passage.block, char.ends.format.block
             is_same = old.level == new.level and (old.kind in LIST_KINDS) == (new.kind in LIST_KINDS)
         else:
             is_same = (
-                atom.text.isspace()
-                or atom.char is None
-                or (atom.bold, atom.emphasis) == (atom.char.bold, atom.char.emphasis)
+                char.text.isspace()
+                or char.char is None
+                or (char.bold, char.emphasis) == (char.char.bold, char.char.emphasis)
             )
         if not is_same:
-            restyled.add(id(atom.passage))
+            restyled.add(id(char.passage))
     return len(restyled)
 
 
@@ -167,55 +167,57 @@ def _count_restyled_passages(stream: Sequence[TrackedChar]) -> int:
 
 def _parse_comments(comments: Any) -> dict[str, DocxComment]:
     """Return the file's comments by id, in order."""
-    remarks: dict[str, DocxComment] = {}
+    comments_by_id: dict[str, DocxComment] = {}
     for element in () if comments is None else comments:
         if get_local_name(element) == "comment":
             lines = [extract_element_text(line) for line in element.iter(f"{{{W}}}p")]
-            remarks[element.get(f"{{{W}}}id", "")] = DocxComment(
+            comments_by_id[element.get(f"{{{W}}}id", "")] = DocxComment(
                 "\n".join(lines).strip(), parse_change_author(element)
             )
-    return remarks
+    return comments_by_id
 
 
 def _place_comments(
-    remarks: Mapping[str, DocxComment], text: AcceptedText
+    word_comments: Mapping[str, DocxComment], text: AcceptedText
 ) -> tuple[list[ImportedComment], list[UnplacedContent]]:
-    inside = {id(atom): segment for segment in text.segments for atom in segment.atoms} if remarks else {}
+    segments = (
+        {id(atom): segment for segment in text.segments for atom in segment.atoms} if word_comments else {}
+    )
     comments, unplaced = [], []
-    for remark in remarks.values():
-        passage = next((char.passage for char in remark.atoms if char.passage is not None), None)
-        quote = _extract_quote([char for char in remark.atoms if char.passage is passage])
+    for comment in word_comments.values():
+        passage = next((char.passage for char in comment.atoms if char.passage is not None), None)
+        quote = _extract_quote([char for char in comment.atoms if char.passage is passage])
         if passage is None:  # A comment on new text goes to the passage that contains or precedes it.
-            near = next((inside[id(char)] for char in remark.atoms if id(char) in inside), None)
-            number = None if near is None else near.before if near.passage is None else near.passage
+            owner = next((segments[id(char)] for char in comment.atoms if id(char) in segments), None)
+            number = None if owner is None else owner.before if owner.passage is None else owner.passage
             passage = None if number is None else text.some[number]
         if passage is None or passage.kind is PassageKind.guide:
             unplaced.append(
                 UnplacedContent(
-                    remark.text, msg("The comment refers to text that is not in the letter."), remark.by
+                    comment.text, msg("The comment refers to text that is not in the letter."), comment.by
                 )
             )
-        elif len(remark.text) > MAX_COMMENT:
-            why = msg("Comments are limited to %(most)s characters.", most=MAX_COMMENT)
-            unplaced.append(UnplacedContent(remark.text, why, remark.by))
-        elif remark.text:
-            comments.append(ImportedComment(passage.language, passage.place, quote, remark.text, remark.by))
+        elif len(comment.text) > MAX_COMMENT:
+            reason = msg("Comments are limited to %(most)s characters.", most=MAX_COMMENT)
+            unplaced.append(UnplacedContent(comment.text, reason, comment.by))
+        elif comment.text:
+            comments.append(ImportedComment(passage.language, passage.place, quote, comment.text, comment.by))
     return comments, unplaced
 
 
-def _extract_quote(atoms: Sequence[TrackedChar]) -> str:
+def _extract_quote(chars: Sequence[TrackedChar]) -> str:
     """Return the longest part of the commented text that is contiguous in the revision's source."""
     pieces = [""]
-    last: int | None = None
-    for atom in atoms:
-        char = atom.char
+    previous_end: int | None = None
+    for tracked in chars:
+        char = tracked.char
         if char is None or char.start is None or char.note is not None:
-            last = None
+            previous_end = None
             continue
-        if char.start != last:
+        if char.start != previous_end:
             pieces.append("")
         pieces[-1] += char.text
-        last = char.end
+        previous_end = char.end
     return max(pieces, key=len).strip()
 
 

@@ -12,7 +12,7 @@ UPLOAD_RETENTION: Final = timedelta(days=1)
 
 
 class WordUploadStore:
-    """The area of the temporary file store for Word uploads. Nothing else refers to these files."""
+    """The area of the temporary file store *passing* for Word uploads. Nothing else refers to these files."""
 
     def __init__(self, passing: FileStore) -> None:
         self._files = passing.below("word")

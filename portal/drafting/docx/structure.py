@@ -127,15 +127,15 @@ def list_docx_passages(document: Document, revision: int) -> tuple[DocxPassage, 
 
 
 def _iter_language_passages(document: Document, language: str, revision: int) -> Iterator[DocxPassage]:
-    def plain(place: PassageLocation, kind: PassageKind, text: str) -> DocxPassage:
+    def plain_passage(place: PassageLocation, kind: PassageKind, text: str) -> DocxPassage:
         return DocxPassage(language, place, kind, text, _to_plain_chars(text))
 
-    yield plain(("", "guide"), PassageKind.guide, render_return_instructions(language, revision))
-    yield plain(("", ""), PassageKind.subject, document.subject[language])
+    yield plain_passage(("", "guide"), PassageKind.guide, render_return_instructions(language, revision))
+    yield plain_passage(("", ""), PassageKind.subject, document.subject[language])
     for section in document.sections[language]:
         if section.heading:
             kind = PassageKind.appendix if section.appendix else PassageKind.heading
-            yield plain((section.id, ""), kind, section.heading)
+            yield plain_passage((section.id, ""), kind, section.heading)
         for block in section.blocks:
             chars = map_source_chars(IMAGE_MARK if block.image else block.text) + tuple(
                 SourceChar(char, None, None) for char in format_deadline_suffix(block, language)
@@ -169,7 +169,7 @@ def _iter_source_chars(runs: Iterable[Run]) -> Iterator[SourceChar]:
 
 
 def assign_bookmark_names(some: tuple[DocxPassage, ...]) -> Mapping[tuple[str, PassageLocation], str]:
-    """Return a bookmark name for each passage, made of its language, section and block (``ja_demands_d1``).
+    """Return a bookmark name for each passage in *some*: language, section and block (``ja_demands_d1``).
 
     Word allows at most 40 letters, digits and underscores. Longer or duplicate names are truncated and
     numbered.

@@ -21,9 +21,9 @@ def _build_style(kind: str, name: str, label: str, content: str, *, extra: str =
     return f'<w:style w:type="{kind}" w:styleId="{name}"{extra}><w:name w:val="{label}"/>{content}</w:style>'
 
 
-def _build_paragraph_style(name: str, label: str, paragraph: str, run: str = "", following: str = "") -> str:
-    after = f'<w:next w:val="{following}"/>' if following else ""
-    content = f'<w:basedOn w:val="Normal"/>{after}<w:qFormat/><w:pPr>{paragraph}</w:pPr><w:rPr>{run}</w:rPr>'
+def _build_paragraph_style(name: str, label: str, paragraph: str, run: str = "", next_style: str = "") -> str:
+    next_ = f'<w:next w:val="{next_style}"/>' if next_style else ""
+    content = f'<w:basedOn w:val="Normal"/>{next_}<w:qFormat/><w:pPr>{paragraph}</w:pPr><w:rPr>{run}</w:rPr>'
     return _build_style("paragraph", name, label, content)
 
 
@@ -70,10 +70,10 @@ STYLES: Final = (
     + _build_paragraph_style(
         "LetterEnclosure", "Letter Enclosure", '<w:spacing w:before="720"/><w:contextualSpacing/>'
     )
-    + _build_paragraph_style("Figure", "Figure", '<w:jc w:val="center"/>', following="BodyText")
+    + _build_paragraph_style("Figure", "Figure", '<w:jc w:val="center"/>', next_style="BodyText")
     + _build_paragraph_style("ListNumber", "List Number", "")
     + _build_paragraph_style("ListParagraph", "List Paragraph", '<w:spacing w:after="80"/>')
-    + _build_paragraph_style("Salutation", "Salutation", "<w:keepNext/>", following="BodyText")
+    + _build_paragraph_style("Salutation", "Salutation", "<w:keepNext/>", next_style="BodyText")
     + _build_paragraph_style("Closing", "Closing", '<w:spacing w:before="240"/>')
     + _build_paragraph_style("Quote", "Quote", '<w:ind w:left="567" w:right="567"/>')
     + _build_paragraph_style("TableText", "Table Text", _CELL_SPACING)

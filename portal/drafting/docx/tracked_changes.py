@@ -76,17 +76,17 @@ def to_char_edit(atom: TrackedChar) -> CharEdit:
 def diff_char_edits(
     chars: Sequence[SourceChar], atoms: Sequence[TrackedChar], by: ChangeAuthor
 ) -> list[CharEdit]:
-    """Diff *chars* against *atoms*. *by* is the author of the edits that the file does not attribute."""
-    edits, after = [], iter(atoms)
-    for state, place in diff_char_states(
+    """Diff the letter's *chars* against the file's *atoms*. *by* is the author of unattributed edits."""
+    edits, new_chars = [], iter(atoms)
+    for state, index in diff_char_states(
         "".join(item.text for item in chars), "".join(item.text for item in atoms)
     ):
         if state is ChangeState.added:
-            atom = next(after)
-            edits.append(replace(to_char_edit(atom), state=state, by=atom.by or by, char=None))
+            new_char = next(new_chars)
+            edits.append(replace(to_char_edit(new_char), state=state, by=new_char.by or by, char=None))
         else:
-            note = next(after).note if state is ChangeState.same else None
-            char = chars[place]
+            note = next(new_chars).note if state is ChangeState.same else None
+            char = chars[index]
             edits.append(CharEdit(state, char.text, by, char, char.emphasis, note, char.bold, char.link))
     return edits
 
@@ -122,7 +122,7 @@ def get_footnote_text(step: CharEdit) -> str:
     ).strip()
 
 
-def _displays(source: str, steps: Sequence[CharEdit]) -> bool:
+def _shows_edited_text(source: str, steps: Sequence[CharEdit]) -> bool:
     """Return True if a block with *source* shows the text that remains after *steps*."""
     return normalize_runs(parse_inline(source)) == normalize_runs(_list_remaining_runs(steps))
 
@@ -142,19 +142,21 @@ def extract_rewordings(
         return []
     try:
         after = apply_to_source(passage.source, *(item for item, _ in changes))
-        separately = [apply_to_source(passage.source, item) for item, _ in changes]
+        separate_results = [apply_to_source(passage.source, item) for item, _ in changes]
     except EditConflict:
-        after, separately = "", []
-    is_right = (
-        _displays(after, steps) if passage.kind.is_block else after == edits_to_source(steps, passage.kind)
+        after, separate_results = "", []
+    is_equivalent = (
+        _shows_edited_text(after, steps)
+        if passage.kind.is_block
+        else after == edits_to_source(steps, passage.kind)
     )
-    if is_right and all(text.strip() for text in (after, *separately)):
+    if is_equivalent and all(text.strip() for text in (after, *separate_results)):
         return changes
     # Fall back to a single change: separate ones would break the markup or empty the passage.
     change = make_rewording(passage.place, passage.source, edits_to_source(steps, passage.kind))
-    people = list(dict.fromkeys(by for _, by in changes))
+    authors = list(dict.fromkeys(by for _, by in changes))
     by = replace(
-        people[-1], author=", ".join(dict.fromkeys(person.author for person in people if person.author))
+        authors[-1], author=", ".join(dict.fromkeys(person.author for person in authors if person.author))
     )
     return [(change, by)]
 
@@ -171,26 +173,26 @@ def _trim_edits(steps: Sequence[CharEdit]) -> list[CharEdit]:
     result = list(steps)
     for order in (range(len(result)), range(len(result) - 1, -1, -1)):
         by: ChangeAuthor | None = None
-        for place in order:
-            step = result[place]
+        for index in order:
+            step = result[index]
             if step.state is not ChangeState.gone:
                 if not step.text.isspace():
                     break
                 if step.state is ChangeState.added:
-                    result[place] = replace(step, text="", state=ChangeState.gone)
+                    result[index] = replace(step, text="", state=ChangeState.gone)
                 else:
-                    result[place] = replace(
-                        step, state=ChangeState.gone, by=by or _find_next_author(result, place, order.step)
+                    result[index] = replace(
+                        step, state=ChangeState.gone, by=by or _find_next_author(result, index, order.step)
                     )
             by = step.by or by
     return [step for step in result if step.text]
 
 
-def _find_next_author(steps: Sequence[CharEdit], place: int, direction: int) -> ChangeAuthor:
-    """Return the author of the nearest edit from index *place* in the given *direction*."""
-    rest = steps[place:] if direction > 0 else steps[place::-1]
+def _find_next_author(steps: Sequence[CharEdit], index: int, direction: int) -> ChangeAuthor:
+    """Return the author of the nearest edit from *index* in the given *direction*."""
+    remaining = steps[index:] if direction > 0 else steps[index::-1]
     return next(
-        (step.by for step in rest if step.by is not None and step.state is not ChangeState.same),
+        (step.by for step in remaining if step.by is not None and step.state is not ChangeState.same),
         UNKNOWN_AUTHOR,
     )
 
@@ -205,7 +207,7 @@ def _iter_changes(
         and len(groups) <= 2 * _MAX_CHECKED_EDITS
         and (_MARKUP.search(passage.source) or any(step.bold or step.emphasis or step.link for step in steps))
     )
-    at = 0
+    offset = 0
     for group in groups:
         count = sum(step.char is not None for step in group)
         if group[0].state is ChangeState.same:
@@ -214,28 +216,32 @@ def _iter_changes(
                     yield from _iter_footnote_changes(passage, step)
         else:
             candidates = _iter_candidates(
-                passage, group, originals[max(at - 1, 0) : at + count + 1], marks, first=not at
+                passage, group, originals[max(offset - 1, 0) : offset + count + 1], marks, first=not offset
             )
             if is_checked:
-                alone = [*map(_keep, originals[:at]), *group, *map(_keep, originals[at + count :])]
+                isolated = [
+                    *map(_to_unchanged_edit, originals[:offset]),
+                    *group,
+                    *map(_to_unchanged_edit, originals[offset + count :]),
+                ]
                 rewritten = make_rewording(
-                    passage.place, passage.source, edits_to_source(alone, passage.kind)
+                    passage.place, passage.source, edits_to_source(isolated, passage.kind)
                 )
-                faithful = (
+                equivalent = (
                     change
                     for change in candidates
-                    if _displays(apply_to_source(passage.source, change), alone)
+                    if _shows_edited_text(apply_to_source(passage.source, change), isolated)
                 )
-                candidates = chain(faithful, [rewritten])
+                candidates = chain(equivalent, [rewritten])
             authors = (step.by for step in group if step.by)
             yield (
                 next(candidates),
                 max(authors, key=lambda by: (by.tracked, str(by.at)), default=UNKNOWN_AUTHOR),
             )
-        at += count
+        offset += count
 
 
-def _keep(char: SourceChar) -> CharEdit:
+def _to_unchanged_edit(char: SourceChar) -> CharEdit:
     """Return the edit that leaves *char* as it is."""
     note = [
         TrackedChar(c.text, ChangeState.same, emphasis=c.emphasis, bold=c.bold, link=c.link)
@@ -273,41 +279,41 @@ def _iter_footnote_changes(passage: DocxPassage, step: CharEdit) -> Iterator[tup
     """Yield the changes within a footnote whose reference mark was kept."""
     assert step.char is not None
     assert step.char.note is not None
-    chars, atoms = step.char.note, step.note or ()
-    before = [item for item in atoms if item.state is not ChangeState.added]
-    if "".join(item.text for item in before).strip() == "".join(item.text for item in chars):
+    chars, note_chars = step.char.note, step.note or ()
+    old_chars = [item for item in note_chars if item.state is not ChangeState.added]
+    if "".join(item.text for item in old_chars).strip() == "".join(item.text for item in chars):
         originals = iter(chars)
         steps = [
             to_char_edit(item) if item.state is ChangeState.added else replace(to_char_edit(item), char=char)
-            for item in atoms
+            for item in note_chars
             if (char := None if item.state is ChangeState.added else next(originals, None))
             or item.state is ChangeState.added
         ]
     else:
         steps = diff_char_edits(
-            chars, [item for item in atoms if item.state is not ChangeState.gone], UNKNOWN_AUTHOR
+            chars, [item for item in note_chars if item.state is not ChangeState.gone], UNKNOWN_AUTHOR
         )
     if get_footnote_text(step):
         yield from _iter_changes(passage, _trim_edits(steps), MarkupMode.inside)
     else:
-        by = find_author(atoms) or UNKNOWN_AUTHOR
+        author = find_author(note_chars) or UNKNOWN_AUTHOR
         start, end = step.char.start, step.char.end
         assert start is not None
         assert end is not None
-        yield TextChange(ChangeKind.reword, passage.place, start, end, ""), by
+        yield TextChange(ChangeKind.reword, passage.place, start, end, ""), author
 
 
 def _iter_candidates(
     passage: DocxPassage,
     group: Sequence[CharEdit],
-    around: Sequence[SourceChar],
+    context_chars: Sequence[SourceChar],
     marks: MarkupMode,
     *,
     first: bool,
 ) -> Iterator[TextChange]:
     """Yield the replacements that may express *group*: with or without markup, in a style or beside it.
 
-    *around* holds the deleted characters and their neighbours. *first* means that none precedes them.
+    *context_chars* holds the deleted characters and their neighbours. *first* means that none precedes them.
     """
     deleted = [step.char for step in group if step.char is not None]
     added = [step for step in group if step.state is ChangeState.added]
@@ -318,7 +324,7 @@ def _iter_candidates(
         texts = [insertion_to_source(added, inside=marks is MarkupMode.inside), escape_inline(plain)]
     if deleted:
         start, end = deleted[0].start or 0, deleted[-1].end or 0
-        stars = next(
+        star_count = next(
             (
                 n
                 for n in (3, 2, 1)
@@ -326,9 +332,9 @@ def _iter_candidates(
             ),
             0,
         )
-        ranges = [(start, end), (start - stars, end + stars)]
+        ranges = [(start, end), (start - star_count, end + star_count)]
     else:
-        offsets = [(char.start if first or n else char.end) or 0 for n, char in enumerate(around)]
+        offsets = [(char.start if first or n else char.end) or 0 for n, char in enumerate(context_chars)]
         ranges = [(offset, offset) for offset in offsets or [0]]
     for start, end in ranges:
         yield from (TextChange(ChangeKind.reword, passage.place, start, end, text) for text in texts)
@@ -341,5 +347,5 @@ def insertion_to_source(added: Sequence[CharEdit], *, inside: bool) -> str:
         return _MARKUP.sub(r"\\\g<0>", text)
     if not text.strip() or not any(step.note or step.emphasis or step.bold or step.link for step in added):
         return escape_inline(text)
-    lead, tail = text[: len(text) - len(text.lstrip())], text[len(text.rstrip()) :]
-    return lead + edits_to_source(added, PassageKind.paragraph) + tail
+    leading, trailing = text[: len(text) - len(text.lstrip())], text[len(text.rstrip()) :]
+    return leading + edits_to_source(added, PassageKind.paragraph) + trailing

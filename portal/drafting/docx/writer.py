@@ -158,8 +158,8 @@ def _build_header(subject: str, language: str, revision: int) -> Any:
     return w.hdr(w.p(w.pPr(build_val_element("pStyle", "Header")), *runs))
 
 
-def _build_settings(prevails: str) -> Any:
-    compatible = set_attributes(
+def _build_settings(language: str) -> Any:
+    compat_setting = set_attributes(
         w.compatSetting(), name="compatibilityMode", uri="http://schemas.microsoft.com/office/word", val="15"
     )
     return w.settings(
@@ -167,34 +167,36 @@ def _build_settings(prevails: str) -> Any:
         build_val_element("defaultTabStop", "567"),
         build_val_element("characterSpacingControl", "doNotCompress"),
         w.footnotePr(set_attributes(w.footnote(), id="-1"), set_attributes(w.footnote(), id="0")),
-        w.compat(compatible),
-        set_attributes(w.themeFontLang(), val=LOCALES.get(prevails, prevails), eastAsia="ja-JP"),
+        w.compat(compat_setting),
+        set_attributes(w.themeFontLang(), val=LOCALES.get(language, language), eastAsia="ja-JP"),
         w.doNotAutoCompressPictures(),  # A compressed image would come back as a changed one.
     )
 
 
 def _build_core_properties(document: Document, metadata: DocxMetadata) -> Any:
-    make = ElementMaker(namespace=_CORE, nsmap={"cp": _CORE, "dc": _DC, "dcterms": _TERMS, "xsi": _XSI})
+    maker = ElementMaker(namespace=_CORE, nsmap={"cp": _CORE, "dc": _DC, "dcterms": _TERMS, "xsi": _XSI})
     dc = ElementMaker(namespace=_DC)
-    at = metadata.published_at.strftime("%Y-%m-%dT%H:%M:%SZ")
+    timestamp = metadata.published_at.strftime("%Y-%m-%dT%H:%M:%SZ")
     terms = ElementMaker(namespace=_TERMS)
-    times = (terms(name, at, {f"{{{_XSI}}}type": "dcterms:W3CDTF"}) for name in ("created", "modified"))
-    return make.coreProperties(
+    times = (
+        terms(name, timestamp, {f"{{{_XSI}}}type": "dcterms:W3CDTF"}) for name in ("created", "modified")
+    )
+    return maker.coreProperties(
         dc.title(document.subject[document.prevails]), dc.identifier(document.digest), *times
     )
 
 
 def _build_custom_properties(document: Document, metadata: DocxMetadata) -> Any:
-    make = ElementMaker(namespace=CUSTOM, nsmap={None: CUSTOM, "vt": VALUES})
+    maker = ElementMaker(namespace=CUSTOM, nsmap={None: CUSTOM, "vt": VALUES})
     value = ElementMaker(namespace=VALUES)
     properties = {
         "Rensho letter": str(metadata.letter),
         "Rensho revision": str(metadata.revision),
         DIGEST_NAME: document.digest,
     }
-    return make.Properties(
+    return maker.Properties(
         *(
-            make.property(value.lpwstr(text), fmtid=_CUSTOM_PROPERTY_FMTID, pid=str(number), name=name)
+            maker.property(value.lpwstr(text), fmtid=_CUSTOM_PROPERTY_FMTID, pid=str(number), name=name)
             for number, (name, text) in enumerate(properties.items(), 2)
         )
     )
@@ -209,28 +211,28 @@ def _build_relationships(
 
     *links* holds ids by URL, and *media* the paths of images by id.
     """
-    make = ElementMaker(namespace=RELATIONS, nsmap={None: RELATIONS})
+    maker = ElementMaker(namespace=RELATIONS, nsmap={None: RELATIONS})
     package = "http://schemas.openxmlformats.org/package/2006/relationships/metadata"
-    return make.Relationships(
+    return maker.Relationships(
         *(
-            make.Relationship(
+            maker.Relationship(
                 Id=f"rId{number}", Type=f"{package if kind == 'core-properties' else R}/{kind}", Target=target
             )
             for number, (kind, target) in enumerate(targets, 1)
         ),
         *(
-            make.Relationship(Id=link_id, Type=f"{R}/hyperlink", Target=url, TargetMode="External")
+            maker.Relationship(Id=link_id, Type=f"{R}/hyperlink", Target=url, TargetMode="External")
             for url, link_id in (links or {}).items()
         ),
         *(
-            make.Relationship(Id=image_id, Type=f"{R}/image", Target=path)
+            maker.Relationship(Id=image_id, Type=f"{R}/image", Target=path)
             for image_id, path in (media or {}).items()
         ),
     )
 
 
 def _build_content_types(headers: Sequence[str]) -> Any:
-    make = ElementMaker(namespace=CONTENT_TYPES, nsmap={None: CONTENT_TYPES})
+    maker = ElementMaker(namespace=CONTENT_TYPES, nsmap={None: CONTENT_TYPES})
     prefix = f"{_OFFICE}.wordprocessingml"
     types = {
         "word/document.xml": f"{prefix}.document.main+xml",
@@ -242,11 +244,11 @@ def _build_content_types(headers: Sequence[str]) -> Any:
         "docProps/custom.xml": f"{_OFFICE}.custom-properties+xml",
         "docProps/core.xml": "application/vnd.openxmlformats-package.core-properties+xml",
     }
-    return make.Types(
-        make.Default(
+    return maker.Types(
+        maker.Default(
             Extension="rels", ContentType="application/vnd.openxmlformats-package.relationships+xml"
         ),
-        make.Default(Extension="xml", ContentType="application/xml"),
-        *(make.Default(Extension=kind, ContentType=f"image/{kind}") for kind in ("png", "jpeg")),
-        *(make.Override(PartName=f"/{name}", ContentType=kind) for name, kind in types.items()),
+        maker.Default(Extension="xml", ContentType="application/xml"),
+        *(maker.Default(Extension=kind, ContentType=f"image/{kind}") for kind in ("png", "jpeg")),
+        *(maker.Override(PartName=f"/{name}", ContentType=kind) for name, kind in types.items()),
     )

@@ -42,8 +42,8 @@ def _make_keep_field(label: Any, code: str) -> TextAreaField:
     return TextAreaField(label, [Optional(), Length(max=MAX_NOTE)], render_kw={"lang": code})
 
 
-def _collapse_spaces(typed: str | None) -> str:
-    return " ".join((typed or "").split())
+def _collapse_spaces(text: str | None) -> str:
+    return " ".join((text or "").split())
 
 
 class ClauseForm(Form):

@@ -72,11 +72,11 @@ class ImportForm(Form):
 
     def list_carried_fields(self) -> list[tuple[str, str]]:
         """Return the submitted names and values that the parts page must send again as hidden fields."""
-        visible = dict(parse_qsl(self.detected.data or "", keep_blank_values=True))
+        visible_fields = dict(parse_qsl(self.detected.data or "", keep_blank_values=True))
         return [
             (name, value)
             for name, value in request.form.items(multi=True)
-            if name not in visible and not name.startswith(_PAGE_FIELDS)
+            if name not in visible_fields and not name.startswith(_PAGE_FIELDS)
         ]
 
     def read_file(self) -> tuple[bytes, str] | None:
@@ -99,7 +99,7 @@ class ImportForm(Form):
     def confirm_import(self, upload: tuple[bytes, str] | None) -> ImportedLetter | None:
         """Return the letter as labelled, or None if the user must see a page first.
 
-        The letter fills the fields that the user left alone, and the form is then validated. Raises
+        The letter fills the fields that the user has not edited, and the form is then validated. Raises
         `ValidationError` if the letter cannot be read, is too long or cannot have the chosen labels.
         """
         if "back" in request.form:
@@ -139,6 +139,8 @@ class ImportForm(Form):
 
 def _read_labels(imported: ImportedLetter) -> list[Part]:
     try:
-        return [Part(request.form.get(f"part_{n}", a.part)) for n, a in enumerate(imported.assignments, 1)]
+        return [
+            Part(request.form.get(f"part_{n}", item.part)) for n, item in enumerate(imported.assignments, 1)
+        ]
     except ValueError as error:
         raise ValidationError([FieldError("", msg("Select a label for every block."))]) from error

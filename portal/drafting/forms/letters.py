@@ -110,8 +110,8 @@ class NewLetterForm(ImportForm):
         """Import the uploaded file or the pasted text. Raises `ValidationError`."""
         text = self.pasted_text
         if self.start.data != "upload" and bool(text.strip()) == (upload is not None):
-            sentence = msg("Either paste your letter or choose a file.")
-            raise ValidationError([FieldError("text", sentence)])
+            message = msg("Either paste your letter or choose a file.")
+            raise ValidationError([FieldError("text", message)])
         if not text.strip():
             return super().import_letter(upload, parts)
         source = f"#\n\n{text}"

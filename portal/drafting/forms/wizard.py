@@ -69,7 +69,7 @@ def _build_field(question: WizardQuestion, language: str) -> Any:
     message = msg("%(label)s (optional)", label=question.label) if question.optional else question.label
     label = message.render(language)
     options: dict[str, Any] = {"description": question.hint.render(language) if question.hint else ""}
-    choices = [(value, _render_label(words, language)) for value, words in question.options]
+    choices = [(value, _render_label(option_label, language)) for value, option_label in question.options]
     lang = {"lang": question.language} if question.language else {}
     if question.kind is QuestionKind.yes:
         return BooleanField(label, **options)
@@ -83,17 +83,17 @@ def _build_field(question: WizardQuestion, language: str) -> Any:
             **options,
         )
     if question.kind is QuestionKind.one:
-        side_by_side = len(choices) <= _MAX_RADIO_OPTIONS and question.options[0][1] != EMPTY_CHOICE_LABEL
-        kind = RadioField if side_by_side else SelectField
-        return kind(label, choices=choices, validate_choice=False, **options)
+        use_radios = len(choices) <= _MAX_RADIO_OPTIONS and question.options[0][1] != EMPTY_CHOICE_LABEL
+        field_class = RadioField if use_radios else SelectField
+        return field_class(label, choices=choices, validate_choice=False, **options)
     if question.kind is QuestionKind.day:
         return StringField(label, render_kw={"type": "date"}, **options)
-    kind = StringField if question.kind is QuestionKind.line else AreaField
-    return kind(label, validators=[Length(max=MAX_BYTES)], render_kw=lang, **options)
+    field_class = StringField if question.kind is QuestionKind.line else AreaField
+    return field_class(label, validators=[Length(max=MAX_BYTES)], render_kw=lang, **options)
 
 
-def _render_label(words: str | LazyMessage, language: str) -> str:
-    return words.render(language) if isinstance(words, LazyMessage) else words
+def _render_label(label: str | LazyMessage, language: str) -> str:
+    return label.render(language) if isinstance(label, LazyMessage) else label
 
 
 def read_form_answers(form: Form, groups: Iterable[QuestionGroup]) -> dict[str, Any]:
@@ -126,22 +126,22 @@ def has_invalid_answer(groups: Sequence[QuestionGroup], problems: Iterable[Field
 def count_submitted_rows(path: str) -> int:
     """Return the number of rows that the submitted form has for the list at *path*."""
     prefix = path.replace(".", "-") + "-"
-    places = (name.removeprefix(prefix).partition("-")[0] for name in request.form if name.startswith(prefix))
-    return max((int(place) for place in places if place.isdecimal() and len(place) <= 2), default=0)
+    rows = (name.removeprefix(prefix).partition("-")[0] for name in request.form if name.startswith(prefix))
+    return max((int(row) for row in rows if row.isdecimal() and len(row) <= 2), default=0)
 
 
 def list_differing_answers(
     mine: Sequence[QuestionGroup], theirs: Sequence[QuestionGroup]
 ) -> list[tuple[LazyMessage, LazyMessage | None, Any]]:
     """Return (label, group heading, values) for each answer in *theirs* that differs from *mine*."""
-    typed: Mapping[str, Any] = {
+    my_values: Mapping[str, Any] = {
         question.path: to_form_value(question) for group in mine for question in group.questions
     }
     differences = []
     for group in theirs:
         for question in group.questions:
             value = to_form_value(question)
-            if value != typed.get(question.path):
+            if value != my_values.get(question.path):
                 labels = dict(question.options)
                 values = [labels.get(item, item) for item in (value if isinstance(value, list) else [value])]
                 differences.append((question.label, group.heading, values))

@@ -26,7 +26,7 @@ from portal.drafting.text.inline import normalize_inline
 
 _MAX_HEAD: Final = 120
 """Maximum number of passages above the body."""
-_TAKEN_OUT: Final = REPLACED_PARTS | {Part.recipient, Part.copy}
+_REMOVED_PARTS: Final = REPLACED_PARTS | {Part.recipient, Part.copy}
 
 _Group = list[Passage]
 """The passages of one source block that have the same part."""
@@ -61,19 +61,19 @@ def find_letter_parts(body: Sequence[Entry], parts: Sequence[Part] | None = None
         (key[1], [p for p, _ in run]) for key, run in groupby(pairs, lambda pair: (pair[0].block, pair[1]))
     ]
     if parts is not None and len(parts) != len(guesses):
-        sentence = msg("The labels do not match the text. Import the letter again.")
-        raise ValidationError([FieldError("parts", sentence)], sentence)
+        message = msg("The labels do not match the text. Import the letter again.")
+        raise ValidationError([FieldError("parts", message)], message)
     groups = [group for _, group in guesses]
     assigned = _resolve_parts(groups, parts or [part for part, _ in guesses])
 
-    def select(*wanted: Part) -> list[Passage]:
-        return [passage for part, group in assigned if part in wanted for passage in group]
+    def select(*wanted_parts: Part) -> list[Passage]:
+        return [passage for part, group in assigned if part in wanted_parts for passage in group]
 
     assignments = tuple(Assignment("\n".join(p.text for p in group), part) for part, group in assigned)
     return LetterParts(
         subject=_join_subject(select(Part.subject)),
         entries=list(_arrange_entries(assigned)),
-        preamble=[assignment.text for assignment in assignments if assignment.part in _TAKEN_OUT],
+        preamble=[assignment.text for assignment in assignments if assignment.part in _REMOVED_PARTS],
         assignments=assignments,
         recipient_lines=_list_lines(select(Part.recipient)),
         copies=tuple(
@@ -102,15 +102,15 @@ def _resolve_parts(groups: Sequence[_Group], parts: Sequence[Part]) -> list[tupl
     """Pair each group with its part, or with a part that keeps it in the text if it cannot have that one."""
     assigned: list[tuple[Part, _Group]] = []
     subject: list[Passage] = []
-    closing = max((n for n, part in enumerate(parts) if part is Part.closing), default=None)
+    closing_index = max((n for n, part in enumerate(parts) if part is Part.closing), default=None)
     is_signed = False
-    for number, (group, wanted) in enumerate(zip(groups, parts, strict=True)):
-        first, part = group[0], wanted
+    for number, (group, requested_part) in enumerate(zip(groups, parts, strict=True)):
+        first, part = group[0], requested_part
         if part in AFTER_SIGNATURE:
             is_possible = is_signed = is_signed or first.is_line
         elif part is Part.closing:
-            is_possible = number == closing and first.is_line and len(group) == 1
-        elif part in _TAKEN_OUT:
+            is_possible = number == closing_index and first.is_line and len(group) == 1
+        elif part in _REMOVED_PARTS:
             is_possible = part in REPLACED_PARTS or first.kind is not BlockKind.image
         else:
             is_possible = first.is_line
@@ -166,14 +166,14 @@ def _arrange_after_signature(assigned: Sequence[tuple[Part, _Group]], top_level:
     """Yield enclosures and appendices in their order. A line such as "Annex A" becomes a heading."""
     in_appendix = False
     for part, group in assigned:
-        first, rest = group[0], group
+        first, remaining = group[0], group
         is_title = part is Part.appendix and first.is_line and conventions.APPENDIX_TITLE.match(first.line)
         if (is_title and len(first.text) <= MAX_LINE) or (first.kind is None and not in_appendix):
             yield Heading(first.text, top_level, appendix=True)
-            in_appendix, rest = True, group[1:]
-        if rest:
+            in_appendix, remaining = True, group[1:]
+        if remaining:
             is_plain = in_appendix and part is Part.appendix
-            yield from _get_entries(rest, BlockKind.paragraph if is_plain else BlockKind.enclosure)
+            yield from _get_entries(remaining, BlockKind.paragraph if is_plain else BlockKind.enclosure)
 
 
 def _get_entries(group: _Group, kind: BlockKind) -> Sequence[Entry]:

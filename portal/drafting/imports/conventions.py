@@ -219,8 +219,8 @@ def count_lowercase_words(line: str) -> int:
 def has_names(lines: list[str]) -> bool:
     """Return True if *lines* may name signatories: by a legal form or job title, or as several bare names."""
     items = [item for line in lines for item in re.findall(r"[^\W\d][^,;、|/]*", line)]
-    bare = sum(not re.search(f"{_LOWERCASE}|[ぁ-ん]", item) for item in items)
-    return any(SENDER.search(line) or SIGNED_BY.search(line) for line in lines) or bare >= max(
+    bare_count = sum(not re.search(f"{_LOWERCASE}|[ぁ-ん]", item) for item in items)
+    return any(SENDER.search(line) or SIGNED_BY.search(line) for line in lines) or bare_count >= max(
         len(items) / 2, 2
     )
 

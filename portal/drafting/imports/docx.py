@@ -178,8 +178,8 @@ def _transform(image: DocxImage) -> bytes:
     with Image.open(io.BytesIO(image.data)) as source:
         width, height = source.size
         box = (left * width, top * height, (1 - right) * width, (1 - bottom) * height)
-        shown = source.convert("RGBA").crop(box)
-    shown.thumbnail(_MAX_SIZE)
+        cropped = source.convert("RGBA").crop(box)
+    cropped.thumbnail(_MAX_SIZE)
     file = io.BytesIO()
-    shown.rotate(-image.angle, Image.Resampling.BICUBIC, expand=True).save(file, "PNG", compress_level=1)
+    cropped.rotate(-image.angle, Image.Resampling.BICUBIC, expand=True).save(file, "PNG", compress_level=1)
     return file.getvalue()

@@ -23,23 +23,27 @@ _ENDING_PATTERNS: Final = (
 
 def guess_ending(passages: Sequence[Passage]) -> list[Part]:
     """Return the parts of the body and of what follows it."""
-    closing = next(
+    closing_index = next(
         (n for n, p in enumerate(passages) if p.is_closing and not _is_continued(p, passages[n + 1 :])), None
     )
-    labelled = (
-        n for n, p in enumerate(passages[:closing]) if n and _starts_ending(passages, n, closing is not None)
+    label_indexes = (
+        n
+        for n, p in enumerate(passages[:closing_index])
+        if n and _starts_ending(passages, n, closing_index is not None)
     )
-    end = next(labelled, len(passages) if closing is None else closing)
+    end = next(label_indexes, len(passages) if closing_index is None else closing_index)
     start = _find_names(passages[:end])
-    if start in {0, end} or end == closing or _is_introduced(passages[start - 1], passages[start]):
+    if start in {0, end} or end == closing_index or _is_introduced(passages[start - 1], passages[start]):
         start = end
     parts = [Part.body] * start
     current = Part.signature
     for number, passage in enumerate(passages[start:], start):
         current = (
-            Part.signature if number == closing else _get_next_part(current, passages[number : number + 2])
+            Part.signature
+            if number == closing_index
+            else _get_next_part(current, passages[number : number + 2])
         )
-        if number == closing:
+        if number == closing_index:
             parts.append(Part.closing)
         elif current in {Part.signature, Part.signatories} and conventions.DATE.match(passage.line):
             parts.append(Part.date)
@@ -61,24 +65,26 @@ def _is_name(passage: Passage) -> bool:
     return not passage.is_prose and not conventions.NOTE.match(passage.lines[0])
 
 
-def _is_introduced(lead: Passage, names: Passage) -> bool:
-    """Return True if the *names* below *lead* are part of the text, such as examples or a press contact."""
-    is_label = lead.kind is None or not (lead.is_prose or _is_name(lead))
-    return is_label or lead.has(conventions.LIST_INTRODUCTION) or names.kind in LIST_KINDS
+def _is_introduced(intro: Passage, names: Passage) -> bool:
+    """Return True if the *names* below *intro* are part of the text, such as examples or a press contact."""
+    is_label = intro.kind is None or not (intro.is_prose or _is_name(intro))
+    return is_label or intro.has(conventions.LIST_INTRODUCTION) or names.kind in LIST_KINDS
 
 
-def _is_continued(closing: Passage, rest: Sequence[Passage]) -> bool:
+def _is_continued(closing: Passage, following: Sequence[Passage]) -> bool:
     """Return True if more of the body follows *closing*.
 
     It does if the particulars (記) follow, or text that leads up to another closing. A postscript, an
     appendix or an enclosed letter does not count.
     """
-    if any(p.line == "記" for p in rest[:4]) or any(
-        not p.line.isascii() and conventions.is_closing(p.line) for p in rest[:1]
+    if any(p.line == "記" for p in following[:4]) or any(
+        not p.line.isascii() and conventions.is_closing(p.line) for p in following[:1]
     ):
         return True
     text = list(
-        takewhile(lambda p: not (match_part(p, _ENDING_PATTERNS) or conventions.is_salutation(p.line)), rest)
+        takewhile(
+            lambda p: not (match_part(p, _ENDING_PATTERNS) or conventions.is_salutation(p.line)), following
+        )
     )
     if not text or closing.kind is BlockKind.closing:
         return False
@@ -98,13 +104,15 @@ def _starts_ending(passages: Sequence[Passage], number: int, has_closing: bool) 
         return False
     if part is Part.appendix or passages[number].kind is BlockKind.enclosure:
         return True
-    rest = list(
+    following = list(
         takewhile(lambda p: match_part(p, _ENDING_PATTERNS) not in AFTER_SIGNATURE, passages[number + 1 :])
     )
-    names = next((n for n, p in enumerate(rest) if p.is_prose), len(rest))
+    count = next((n for n, p in enumerate(following) if p.is_prose), len(following))
     if has_closing:
-        return any(conventions.is_closing(passage.line) for passage in rest[1:names])
-    return names == len(rest) or names > 2 or any(len(passage.lines) > 1 for passage in rest[:names])
+        return any(conventions.is_closing(passage.line) for passage in following[1:count])
+    return (
+        count == len(following) or count > 2 or any(len(passage.lines) > 1 for passage in following[:count])
+    )
 
 
 def _find_names(passages: Sequence[Passage]) -> int:
@@ -117,9 +125,9 @@ def _find_names(passages: Sequence[Passage]) -> int:
     while start < len(passages) and (passages[start].kind is BlockKind.image or passages[start].line == "記"):
         start += 1
     lines = [line for passage in passages[start:] for line in passage.lines]
-    named = sum(conventions.SENDER.search(line) is not None for line in lines)
-    is_signed = len(lines) > 1 and (3 * named >= len(lines) or _is_dated_signature(passages[start:]))
-    return start if is_signed and not any(map(_has_figures, passages[start:])) else len(passages)
+    sender_count = sum(conventions.SENDER.search(line) is not None for line in lines)
+    is_signed = len(lines) > 1 and (3 * sender_count >= len(lines) or _is_dated_signature(passages[start:]))
+    return start if is_signed and not any(map(_is_numeric_table, passages[start:])) else len(passages)
 
 
 def _is_title(passage: Passage) -> bool:
@@ -135,7 +143,7 @@ def _is_dated_signature(passages: Sequence[Passage]) -> bool:
     return [n for n, passage in enumerate(passages) if conventions.DATE.match(passage.line)] == [0]
 
 
-def _has_figures(passage: Passage) -> bool:
+def _is_numeric_table(passage: Passage) -> bool:
     return passage.kind is BlockKind.cell and re.search(r"(?m)^\W?\d", passage.text) is not None
 
 
@@ -151,7 +159,7 @@ def _get_next_part(current: Part, passages: Sequence[Passage]) -> Part:
         )
         is_group = conventions.SIGNATORY_GROUP.match(passage.line)
         is_list = current is Part.signatories or is_group or following.has(conventions.ORGANIZATION)
-        if not (is_subheading and is_list) or _has_figures(following):
+        if not (is_subheading and is_list) or _is_numeric_table(following):
             return Part.appendix if passage.kind is None or current is Part.appendix else Part.enclosure
     is_remark = conventions.NOTE_LABEL.match(passage.line) or (
         current is Part.signature
@@ -174,30 +182,30 @@ def find_typed_signatories(sections: Sequence[Section]) -> list[str]:
     """
     passages = split_passages(list_entries(sections))
     parts = guess_ending(passages)
-    typed = {n for n, part in enumerate(parts) if part in {Part.signature, Part.signatories}}
+    typed_indexes = {n for n, part in enumerate(parts) if part in {Part.signature, Part.signatories}}
     paragraphs = [n for n, p in enumerate(passages) if parts[n] is Part.body and not _may_list_names(p)]
     ending = range(max(paragraphs[:-1], default=0), len(passages))
     for run in (
         list(run) for is_short, run in groupby(ending, lambda n: _may_list_names(passages[n])) if is_short
     ):
         if conventions.has_names([line for n in run for line in passages[n].lines]):
-            typed.update(run)
+            typed_indexes.update(run)
     if len(closing := [n for n, p in enumerate(passages) if p.kind is BlockKind.closing]) > 1:
-        typed.update(closing)
+        typed_indexes.update(closing)
     return [
         line
-        for n in sorted(typed)
+        for n in sorted(typed_indexes)
         for line in passages[n].text.splitlines()
         if not conventions.is_closing(line)
     ]
 
 
 def _may_list_names(passage: Passage) -> bool:
-    """Return True unless *passage* is running text, a heading, a table of figures, a formula or a label."""
+    """Return True unless *passage* is running text, a heading, a numeric table, a formula or a label."""
     return not (
         passage.kind in {None, BlockKind.image, BlockKind.legend, BlockKind.reference, BlockKind.salutation}
         or (passage.is_prose and not passage.has(conventions.SIGNED_BY))
-        or _has_figures(passage)
+        or _is_numeric_table(passage)
         or conventions.is_closing(passage.line)
         or conventions.ENCLOSURE_LABEL.match(passage.line)
         or conventions.COPY_LABEL.match(passage.line)

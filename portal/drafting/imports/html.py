@@ -64,8 +64,8 @@ def read_html(source: str) -> Body:
     page = markup if re.search(r"(?i)<body", markup) else f"<html><body>{markup}"
     root = etree.fromstring(page.encode(errors="replace"), parser)
     if parser.error_log.filter_from_fatals():
-        sentence = msg("The formatting is too complex. Paste as plain text instead.")
-        raise ValidationError([FieldError("text", sentence)], sentence)
+        message = msg("The formatting is too complex. Paste as plain text instead.")
+        raise ValidationError([FieldError("text", message)], message)
     return _Reader(root).body
 
 
@@ -80,9 +80,9 @@ class _Reader:
         self._runs: list[Run] = []
         self._styles: dict[int, str] = {}
         """The style of the last Word list item at each level."""
-        linked = {match[1] for link in root.iter("a") if (match := _NOTE_LINK.search(link.get("href", "")))}
+        note_ids = {match[1] for link in root.iter("a") if (match := _NOTE_LINK.search(link.get("href", "")))}
         self._notes = {
-            element.get("id"): element for element in root.iter("div") if element.get("id") in linked
+            element.get("id"): element for element in root.iter("div") if element.get("id") in note_ids
         }
         self._note_elements = set(self._notes.values())
         self._read_children(root, _Context())
@@ -170,7 +170,7 @@ class _Reader:
         )
 
     def _read_block(self, element: Any, css: dict[str, str], outer: _Context) -> None:
-        context, tag, names = self._apply_style(element, css, outer), element.tag, element.get("class", "")
+        context, tag, classes = self._apply_style(element, css, outer), element.tag, element.get("class", "")
         if tag == "table":
             self.body.record_loss(Loss.nested_table)
         if outer.block.kind is BlockKind.item and tag not in {"ul", "ol"}:
@@ -187,9 +187,9 @@ class _Reader:
             if "level" in css.get("mso-list", "")
             else ""
         )
-        if re.fullmatch(r"h[1-6]", tag) or "MsoTitle" in names:
-            context = replace(context, heading=0 if "MsoTitle" in names else int(tag[1]))
-        elif tag == "blockquote" or "Quote" in names:
+        if re.fullmatch(r"h[1-6]", tag) or "MsoTitle" in classes:
+            context = replace(context, heading=0 if "MsoTitle" in classes else int(tag[1]))
+        elif tag == "blockquote" or "Quote" in classes:
             context = replace(context, block=Block("", BlockKind.quote, ""))
         elif tag in {"ul", "ol"}:
             context = replace(context, block=_PARAGRAPH, depth=outer.depth + 1)
@@ -239,9 +239,9 @@ class _Reader:
         self._end_block(context)
 
     def _read_inline(self, element: Any, context: _Context) -> list[Run]:
-        outer, self._runs = self._runs, []
+        outer_runs, self._runs = self._runs, []
         self._read_children(element, replace(context, is_inline=True, heading=None))
-        runs, self._runs = self._runs, outer
+        runs, self._runs = self._runs, outer_runs
         return runs
 
     def _read_table(self, table: Any, context: _Context) -> None:
@@ -254,14 +254,16 @@ class _Reader:
             for cell in cells:
                 while covered.get(column, -1) >= number:
                     column += 1
-                across, down = (_parse_span(cell.get(name, "")) for name in ("colspan", "rowspan"))
-                if across * down > 1:
+                colspan, rowspan = (_parse_span(cell.get(name, "")) for name in ("colspan", "rowspan"))
+                if colspan * rowspan > 1:
                     self.body.record_loss(Loss.merged_cells)
                 text = write_inline(self._read_inline(cell, context))
                 self.body.entries.append(
                     Block("", BlockKind.cell, text, row=number, column=column, header=header)
                 )
-                covered |= dict.fromkeys(range(column, column + min(across, MAX_COLUMNS)), number + down - 1)
+                covered |= dict.fromkeys(
+                    range(column, column + min(colspan, MAX_COLUMNS)), number + rowspan - 1
+                )
 
 
 def _find_loss(tag: str, css: dict[str, str]) -> Loss | None:

@@ -140,9 +140,9 @@ def summarize_losses(losses: Iterable[tuple[Loss, str]]) -> tuple[ImportNotice, 
             excerpt if len(excerpt) <= MAX_EXAMPLE_LENGTH else excerpt[:MAX_EXAMPLE_LENGTH] + "…"
         )
     return tuple(
-        ImportNotice(loss, len(found), tuple(dict.fromkeys(filter(None, found)))[:MAX_EXAMPLES])
-        for loss, found in texts.items()
-        if found
+        ImportNotice(loss, len(excerpts), tuple(dict.fromkeys(filter(None, excerpts)))[:MAX_EXAMPLES])
+        for loss, excerpts in texts.items()
+        if excerpts
     )
 
 

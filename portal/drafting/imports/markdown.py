@@ -47,8 +47,8 @@ def read_markdown(source: str) -> Body:
         title = re.search(r"(?m)^(?:title|subject):\s*[\"']?(.*?)[\"']?$", front_matter[1])
         body.record_loss(Loss.preamble, front_matter[1])
         source = (f"# {title[1]}\n\n" if title else "") + source[front_matter.end() :]
-    referenced = set(re.findall(r"\[\^([^\]\s]{1,40})\](?!:)", source))
-    notes = {name: text for name, text in _NOTE_DEFINITION.findall(source) if name in referenced}
+    note_names = set(re.findall(r"\[\^([^\]\s]{1,40})\](?!:)", source))
+    notes = {name: text for name, text in _NOTE_DEFINITION.findall(source) if name in note_names}
     source = _NOTE_DEFINITION.sub(lambda match: "" if match[1] in notes else match[0], source)
     links = {name.upper(): {"href": url, "title": ""} for name, url in _LINK_DEFINITION.findall(source)}
     source = _SETEXT_HEADING.sub(
@@ -108,16 +108,16 @@ def _ends_in_break(line: str, following: str) -> bool:
 
 def _count_repeated_numbers(entries: Sequence[Entry]) -> Iterator[Entry]:
     """Renumber a list whose items are all written as "1.", as Markdown does."""
-    last: dict[int, tuple[Block, int]] = {}
+    last_by_level: dict[int, tuple[Block, int]] = {}
     for entry in entries:
         if not (isinstance(entry, Block) and entry.kind is BlockKind.item):
-            last = {}
+            last_by_level = {}
             yield entry
             continue
-        before, number = last.get(entry.level, (None, 0))
-        is_repeated = before is not None and (before.style, before.number) == (entry.style, entry.number)
+        above, number = last_by_level.get(entry.level, (None, 0))
+        is_repeated = above is not None and (above.style, above.number) == (entry.style, entry.number)
         number = number + 1 if is_repeated else entry.number or 0
-        last = {level: item for level, item in last.items() if level < entry.level} | {
+        last_by_level = {level: item for level, item in last_by_level.items() if level < entry.level} | {
             entry.level: (entry, number)
         }
         yield replace(entry, number=number or None)
@@ -144,8 +144,8 @@ def _parse_footnote(state: StateInline, silent: bool) -> bool:
     if state.env.get("in_note"):
         return False
     if not silent:
-        inner: Any = {"references": state.env["references"], "in_note": True}
-        state.push("footnote", "", 0).children = state.md.parseInline(text, inner)[0].children
+        note_env: Any = {"references": state.env["references"], "in_note": True}
+        state.push("footnote", "", 0).children = state.md.parseInline(text, note_env)[0].children
     state.pos = end
     return True
 

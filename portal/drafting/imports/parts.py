@@ -114,12 +114,12 @@ def match_part(passage: Passage, patterns: Sequence[tuple[re.Pattern[str], Part]
 
     A label such as "Signatories" overrides the mark.
     """
-    worded = next((part for pattern, part in patterns if pattern.match(passage.line)), None)
-    if worded is Part.signatories:
-        return worded
+    matched_part = next((part for pattern, part in patterns if pattern.match(passage.line)), None)
+    if matched_part is Part.signatories:
+        return matched_part
     if isinstance(first := passage.entries[0], Heading) and first.appendix:
         return Part.appendix
-    return _MARKED_PARTS.get(passage.kind) or worded
+    return _MARKED_PARTS.get(passage.kind) or matched_part
 
 
 # --- The head ---
@@ -130,22 +130,22 @@ def guess_head(passages: Sequence[Passage]) -> list[Part]:
     salutation = _find_salutation(passages)
     end = salutation.start if salutation else _find_body(passages)
     head = passages[:end]
-    known = _match_head(head)
+    known_parts = _match_head(head)
     after = passages[salutation.stop : salutation.stop + 1] if salutation else []
-    has_late_subject = Part.subject not in known.values() and any(
+    has_late_subject = Part.subject not in known_parts.values() and any(
         conventions.SUBJECT_LABEL.match(p.line)
         or (not p.is_prose and ((p.kind and p.is_emphasized) or conventions.TITLE.match(p.line)))
         for p in after
     )
-    if Part.subject not in known.values() and not has_late_subject:
-        known |= dict.fromkeys(_find_title(head, known, bool(salutation)), Part.subject)
+    if Part.subject not in known_parts.values() and not has_late_subject:
+        known_parts |= dict.fromkeys(_find_title(head, known_parts, bool(salutation)), Part.subject)
     if not salutation:
-        if end == 1 and not known and _is_plain_title(passages):
-            known[0] = Part.subject
-        end = max(known, default=-1) + 1
-        while end < len(head) and known and _continues_head(head[end], head[end - 1]):
+        if end == 1 and not known_parts and _is_plain_title(passages):
+            known_parts[0] = Part.subject
+        end = max(known_parts, default=-1) + 1
+        while end < len(head) and known_parts and _continues_head(head[end], head[end - 1]):
             end += 1
-    parts = list(_guess_addresses(head[:end], known, bool(salutation)))
+    parts = list(_guess_addresses(head[:end], known_parts, bool(salutation)))
     greeting = Part.body if Part.body in parts else Part.salutation
     return parts + [greeting] * len(salutation) + [Part.subject] * has_late_subject
 
@@ -168,21 +168,21 @@ def _find_salutation(passages: Sequence[Passage]) -> range:
     """Return the indexes of the salutation's lines. At most two sentences may precede them."""
     sentences = [n for n, p in enumerate(passages) if p.is_prose and not _match_head_line(p)]
     limit = sentences[2] if len(sentences) > 2 else len(passages)
-    found = [
+    indexes = [
         n
         for n, p in enumerate(passages[: limit + 1])
         if p.kind is BlockKind.salutation or (p.is_line and conventions.is_salutation(p.line))
     ]
-    body = _find_body(passages)
-    if not found and 0 < body < len(passages) and _is_bare_salutation(passages[body - 1]):
-        found = [body - 1]
-    last = max((n for n in found if n <= body), default=min(found, default=-1))
+    body_start = _find_body(passages)
+    if not indexes and 0 < body_start < len(passages) and _is_bare_salutation(passages[body_start - 1]):
+        indexes = [body_start - 1]
+    last = max((n for n in indexes if n <= body_start), default=min(indexes, default=-1))
     first = last
-    while first - 1 in found:
+    while first - 1 in indexes:
         first -= 1
-    while last + 1 in found:
+    while last + 1 in indexes:
         last += 1
-    return range(first, last + 1) if found else range(0)
+    return range(first, last + 1) if indexes else range(0)
 
 
 def _is_bare_salutation(passage: Passage) -> bool:
@@ -194,42 +194,44 @@ def _is_bare_salutation(passage: Passage) -> bool:
 
 def _match_head(head: Sequence[Passage]) -> dict[int, Part]:
     """Return the parts that are evident from the wording. A label also covers the rest of its paragraph."""
-    known: dict[int, Part] = {}
+    known_parts: dict[int, Part] = {}
     for number, passage in enumerate(head):
-        above = known.get(number - 1)
-        is_continued = above in {Part.subject, Part.copy, Part.letterhead} and (
+        previous_part = known_parts.get(number - 1)
+        is_continued = previous_part in {Part.subject, Part.copy, Part.letterhead} and (
             passage.block == head[number - 1].block or head[number - 1].line.endswith(":")
         )
-        if part := _match_head_line(passage) or (above if is_continued else None):
-            known[number] = part
-    return known
+        if part := _match_head_line(passage) or (previous_part if is_continued else None):
+            known_parts[number] = part
+    return known_parts
 
 
 def _find_title(head: Sequence[Passage], known: Mapping[int, Part], has_salutation: bool) -> list[int]:
     """Return the indexes of a subject that has no label, and of its subtitle."""
-    free = [n for n, p in enumerate(head) if n not in known and p.is_line and not p.is_prose]
-    titles = [n for n in free if isinstance(entry := head[n].entries[0], Heading) and entry.level == 0]
-    styled = [n for n in free if head[n].is_emphasized and not conventions.ADDRESSED.match(head[n].line)]
-    phrases = [n for n in free if head[n].is_phrase]
+    unassigned = [n for n, p in enumerate(head) if n not in known and p.is_line and not p.is_prose]
+    titles = [n for n in unassigned if isinstance(entry := head[n].entries[0], Heading) and entry.level == 0]
+    styled = [
+        n for n in unassigned if head[n].is_emphasized and not conventions.ADDRESSED.match(head[n].line)
+    ]
+    phrases = [n for n in unassigned if head[n].is_phrase]
     if has_salutation:
-        likely = [*titles, *phrases, *(n for n in styled if n == len(head) - 1 or head[n].kind is None)]
+        candidates = [*titles, *phrases, *(n for n in styled if n == len(head) - 1 or head[n].kind is None)]
     else:
-        worded = [n for n in phrases if conventions.TITLE.match(head[n].line)]
-        likely = [
-            *(n for n in titles if n in free[:1]),
-            *worded,
-            *(n for n in free[:1] if n in styled or (known and n in phrases)),
+        title_like = [n for n in phrases if conventions.TITLE.match(head[n].line)]
+        candidates = [
+            *(n for n in titles if n in unassigned[:1]),
+            *title_like,
+            *(n for n in unassigned[:1] if n in styled or (known and n in phrases)),
         ]
-        likely += [n for n in styled if n in phrases and head[n].kind]
-    found = likely[:1]
+        candidates += [n for n in styled if n in phrases and head[n].kind]
+    indexes = candidates[:1]
     limit = len(head) if has_salutation else max(known, default=0)
-    while found and (n := found[-1] + 1) in free:
+    while indexes and (n := indexes[-1] + 1) in unassigned:
         if head[n].block != head[n - 1].block and not (
             n in phrases and (n < limit or not head[n].line.isascii())
         ):
             break
-        found.append(n)
-    return found
+        indexes.append(n)
+    return indexes
 
 
 def _is_plain_title(passages: Sequence[Passage]) -> bool:
@@ -255,7 +257,7 @@ def _continues_head(passage: Passage, above: Passage) -> bool:
 def _guess_addresses(
     head: Sequence[Passage], known: Mapping[int, Part], has_salutation: bool
 ) -> Iterator[Part]:
-    """Yield the part of each passage of the head, telling the recipient's lines from the sender's."""
+    """Yield the part of each passage of the head, separating the recipient's lines from the sender's."""
     recipient = _find_recipient(head, known, has_salutation)
     for number, passage in enumerate(head):
         if number in known:
@@ -272,19 +274,19 @@ def _guess_addresses(
 
 def _find_recipient(head: Sequence[Passage], known: Mapping[int, Part], has_salutation: bool) -> range:
     """Return the indexes within which an unlabelled line belongs to the inside address."""
-    date = next((n for n, part in known.items() if part is Part.date), len(head))
+    date_index = next((n for n, part in known.items() if part is Part.date), len(head))
     if any(re.search("[ぁ-鿿]", passage.line) for passage in head):
         # The honorific ends the address, and the sender follows it.
         last = max((n for n, part in known.items() if part is Part.recipient), default=0)
-        return range(date if date < last else 0, last)
-    free = [
+        return range(date_index if date_index < last else 0, last)
+    unassigned = [
         n for n, p in enumerate(head) if n not in known and p.kind is not BlockKind.image and not p.is_phrase
     ]
     starts = [n for n, passage in enumerate(head) if conventions.ADDRESSED.match(passage.line)]
-    if has_salutation or any(head[n].has(conventions.CONTACT) for n in free if n > date):
-        starts += [n for n in free if n > date]
+    if has_salutation or any(head[n].has(conventions.CONTACT) for n in unassigned if n > date_index):
+        starts += [n for n in unassigned if n > date_index]
     if has_salutation and not starts:
-        senders = {head[n].block for n in free[:1] if head[n].has(conventions.ORGANIZATION)}
-        others = (n for n in free if head[n].block not in senders)
-        starts = list(dropwhile(lambda n: senders and head[n].has(conventions.CONTACT), others))
+        sender_blocks = {head[n].block for n in unassigned[:1] if head[n].has(conventions.ORGANIZATION)}
+        others = (n for n in unassigned if head[n].block not in sender_blocks)
+        starts = list(dropwhile(lambda n: sender_blocks and head[n].has(conventions.CONTACT), others))
     return range(min(starts, default=len(head)), len(head))

@@ -151,8 +151,8 @@ def _split_block(group: tuple[Entry, ...]) -> Iterator[list[tuple[Entry, ...]]]:
         return
     lines: list[list[Run]] = [[]]
     for run in parse_inline(conventions.restore_line_breaks(first.text)):
-        start, *others = run.text.split("\n")
+        start, *later_lines = run.text.split("\n")
         lines[-1].append(replace(run, text=start))
-        lines += [[replace(run, text=text)] for text in others]
+        lines += [[replace(run, text=text)] for text in later_lines]
     for _, texts in groupby(map(write_inline, lines), lambda t: conventions.is_closing(to_plain_text(t))):
         yield [(replace(first, text=text),) for text in texts]

@@ -78,12 +78,12 @@ def import_file(
     suffix = PurePath(name).suffix.lower()
     if len(data) > MAX_BYTES:
         raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
-    if other := next((kind for start, kind in _OTHER_FORMATS.items() if data.startswith(start)), None):
+    if other_format := next((kind for start, kind in _OTHER_FORMATS.items() if data.startswith(start)), None):
         raise make_file_error(
             msg(
                 "%(kind)s files cannot be imported. Save the file as a Word document (.docx) or paste "
                 "the text.",
-                kind=other,
+                kind=other_format,
             )
         )
     if data and (suffix in {".docx", ".doc"} or data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0"))):
@@ -140,18 +140,18 @@ def build_letter(
     Raises `ValidationError` if the letter is empty or too long, or if *parts* has the wrong length.
     """
     if isinstance(body, WordBody) and 0 in body.languages:
-        found = LetterParts("", [], [])
+        letter_parts = LetterParts("", [], [])
         texts = dict(_split_export(body))
     else:
-        found = find_letter_parts(body.entries, parts)
-        for line in found.preamble:
+        letter_parts = find_letter_parts(body.entries, parts)
+        for line in letter_parts.preamble:
             body.record_loss(Loss.preamble, line)
-        text = ParsedText(found.subject, build_sections(fit_to_model(found.entries, body)))
-        words = " ".join([text.subject, *(to_plain_text(entry.text) for entry in found.entries)])
-        texts = {language or detect_language(words): text}
+        text = ParsedText(letter_parts.subject, build_sections(fit_to_model(letter_parts.entries, body)))
+        full_text = " ".join([text.subject, *(to_plain_text(entry.text) for entry in letter_parts.entries)])
+        texts = {language or detect_language(full_text): text}
     if not any(text.subject or text.sections for text in texts.values()):
-        sentences = [msg("There is no text to import."), *(n.message for n in summarize_losses(body.losses))]
-        raise ValidationError([FieldError("file", sentence) for sentence in sentences], sentences[0])
+        messages = [msg("There is no text to import."), *(n.message for n in summarize_losses(body.losses))]
+        raise ValidationError([FieldError("file", message) for message in messages], messages[0])
     if any(len(text_to_source(text, code)) > MAX_SOURCE for code, text in texts.items()):
         raise make_file_error(msg("The letter must be %(most)s characters or fewer.", most=MAX_TOTAL))
     body_images = list_body_images(section for text in texts.values() for section in text.sections)
@@ -159,11 +159,11 @@ def build_letter(
     return ImportedLetter(
         texts,
         summarize_losses(body.losses),
-        assignments=found.assignments,
-        recipient_lines=found.recipient_lines,
-        copies=found.copies,
-        signatories=found.signatories,
-        needs_review=any(assignment.part not in _PLAIN_PARTS for assignment in found.assignments),
+        assignments=letter_parts.assignments,
+        recipient_lines=letter_parts.recipient_lines,
+        copies=letter_parts.copies,
+        signatories=letter_parts.signatories,
+        needs_review=any(assignment.part not in _PLAIN_PARTS for assignment in letter_parts.assignments),
         images=images,
     )
 

@@ -52,8 +52,8 @@ def describe_default_subject(subject: str) -> LazyMessage:
 
 def drop_removal_notice(imported: ImportedLetter) -> ImportedLetter:
     """Return *imported* without the notice of removed lines, if its assignments show all of them."""
-    shown = sum(block.part in {*REPLACED_PARTS, Part.recipient, Part.copy} for block in imported.assignments)
-    notices = tuple(n for n in imported.notices if n.loss is not Loss.preamble or n.count > shown)
+    listed = sum(block.part in {*REPLACED_PARTS, Part.recipient, Part.copy} for block in imported.assignments)
+    notices = tuple(n for n in imported.notices if n.loss is not Loss.preamble or n.count > listed)
     return replace(imported, notices=notices)
 
 

@@ -89,10 +89,10 @@ def run_readiness_checks(given: ReadinessInput) -> tuple[CheckResult, ...]:
 
 def _deduplicate(items: Iterable[CheckResult]) -> list[CheckResult]:
     """Return the first of the results that have the same code, message and language."""
-    first: dict[tuple[str, str, str], CheckResult] = {}
+    unique: dict[tuple[str, str, str], CheckResult] = {}
     for item in items:
-        first.setdefault((item.code, str(item.sentence), item.language), item)
-    return list(first.values())
+        unique.setdefault((item.code, str(item.sentence), item.language), item)
+    return list(unique.values())
 
 
 def allows_opening(items: Iterable[CheckResult]) -> bool:

@@ -33,7 +33,7 @@ from portal.drafting.text.inline import to_plain_text
 
 _MAX_NAME_LENGTH: Final = 12
 """A passage this short may be a name or a formula, which is the same in every language."""
-_STATING_KINDS: Final = frozenset({BlockKind.paragraph, BlockKind.item, BlockKind.quote, BlockKind.cell})
+_FACT_KINDS: Final = frozenset({BlockKind.paragraph, BlockKind.item, BlockKind.quote, BlockKind.cell})
 """The blocks that may state a fact."""
 
 # --- Facts ---
@@ -43,26 +43,26 @@ def check_facts(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each custom paragraph in a factual section cites an exhibit or is stated as a belief."""
     for language in reading.languages:
         passages = [passage for passage in reading.get_passages(language) if not passage.is_demand]
-        with_exhibits = {passage.location for passage in passages if passage.exhibits}
-        fact_sections = {section for section, _ in with_exhibits} | {"facts"}
+        citing_locations = {passage.location for passage in passages if passage.exhibits}
+        fact_sections = {section for section, _ in citing_locations} | {"facts"}
         for passage in passages:
             if (
                 passage.source is None
-                and passage.block.kind in _STATING_KINDS
+                and passage.block.kind in _FACT_KINDS
                 and passage.section.id in fact_sections
-                and passage.location not in with_exhibits
+                and passage.location not in citing_locations
                 and not matches_pattern("belief", passage)
             ):
-                sentence = msg("Cite an exhibit for this fact, or state it as the members’ belief.")
-                yield passage.item("facts", Severity.mind, sentence)
+                message = msg("Cite an exhibit for this fact, or state it as the members’ belief.")
+                yield passage.item("facts", Severity.mind, message)
 
 
 def check_exhibits(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that every cited exhibit exists."""
     for passage in reading.passages:
         for number in sorted(passage.exhibits - reading.given.exhibits):
-            sentence = msg("The letter has no exhibit %(n)s.", n=number)
-            yield passage.item("exhibits", Severity.mind, sentence, "exhibits")
+            message = msg("The letter has no exhibit %(n)s.", n=number)
+            yield passage.item("exhibits", Severity.mind, message, "exhibits")
 
 
 def check_placeholders(reading: CheckContext) -> Iterator[CheckResult]:
@@ -106,8 +106,8 @@ def check_translations(reading: CheckContext) -> Iterator[CheckResult]:
     for language in reading.languages if len(reading.languages) > 1 else ():
         demands = [passage for passage in reading.get_passages(language) if passage.is_demand]
         if len(demands) != len(deadlines):
-            sentence = msg("The number of demands differs between languages.")
-            yield CheckResult("languages", Severity.mind, sentence, "text", None, language)
+            message = msg("The number of demands differs between languages.")
+            yield CheckResult("languages", Severity.mind, message, "text", None, language)
         for passage, deadline in zip(demands, deadlines, strict=False):
             if passage.block.deadline != deadline:
                 yield passage.item("languages", Severity.mind, msg("The deadline differs between languages."))
@@ -142,16 +142,18 @@ def check_quantities(reading: CheckContext) -> Iterator[CheckResult]:
         for passage in reading.passages
         if passage.language in languages
     ]
-    found = {
-        (scope, passage.language, figure.key) for scope, passage in passages for figure in passage.quantities
+    quantity_keys = {
+        (scope, passage.language, quantity.key)
+        for scope, passage in passages
+        for quantity in passage.quantities
     }
     for scope, passage in passages:
-        for figure in passage.quantities:
-            if any((scope, language, figure.key) not in found for language in languages):
-                sentence = msg(
-                    "The text in the other language has no equivalent of “%(words)s”.", words=figure.written
+        for quantity in passage.quantities:
+            if any((scope, language, quantity.key) not in quantity_keys for language in languages):
+                message = msg(
+                    "The text in the other language has no equivalent of “%(words)s”.", words=quantity.written
                 )
-                yield passage.item("numbers", Severity.mind, sentence)
+                yield passage.item("numbers", Severity.mind, message)
 
 
 # --- Clauses ---
@@ -170,12 +172,12 @@ def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
     for passage in reading.passages:
         for phrase in passage.source.keep.get(passage.language, ()) if passage.source else ():
             if normalize_for_matching(phrase) not in passage.text:
-                sentence = msg(
+                message = msg(
                     "The phrase “%(words)s” has been removed, so the letter now overstates the legal "
                     "position.",
                     words=phrase,
                 )
-                yield passage.item("hedges", Severity.mind, sentence)
+                yield passage.item("hedges", Severity.mind, message)
 
 
 # --- Deadlines ---
@@ -189,19 +191,19 @@ def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
         if day is None:
             continue
         if day <= inputs.today:
-            sentence = msg(
+            message = msg(
                 "The deadline (%(day)s) falls before the earliest date on which the letter can be sent.",
                 day=lazy_date(day),
             )
-            yield passage.item("deadlines", Severity.mind, sentence)
+            yield passage.item("deadlines", Severity.mind, message)
         elif inputs.due is not None and day <= inputs.due:
-            sentence = msg("The deadline (%(day)s) falls before signing closes.", day=lazy_date(day))
-            yield passage.item("deadlines", Severity.mind, sentence)
+            message = msg("The deadline (%(day)s) falls before signing closes.", day=lazy_date(day))
+            yield passage.item("deadlines", Severity.mind, message)
         elif inputs.has_recipient and not is_working_day(day, inputs.country):
-            sentence = msg(
+            message = msg(
                 "The deadline (%(day)s) is not a working day for the recipient.", day=lazy_date(day)
             )
-            yield passage.item("deadlines", Severity.mind, sentence)
+            yield passage.item("deadlines", Severity.mind, message)
 
 
 def is_working_day(day: date, country: str) -> bool:
@@ -275,16 +277,20 @@ def check_competition_law(reading: CheckContext) -> Iterator[CheckResult]:
     """Warn about passages that are flagged under competition law and not cleared by counsel."""
     inputs = reading.given
     for line in reading.lines:
-        if sentence := _describe_hold(line[1], line[0], inputs):
+        if message := _describe_hold(line[1], line[0], inputs):
             yield make_heading_result(
-                "competition", _weigh_hold(line[1], inputs), sentence, line, _get_fix_target(line[1], inputs)
+                "competition",
+                _get_hold_severity(line[1], inputs),
+                message,
+                line,
+                _get_fix_target(line[1], inputs),
             )
     for passage in reading.passages:
-        if sentence := _describe_hold(passage.block.text, passage.language, inputs):
+        if message := _describe_hold(passage.block.text, passage.language, inputs):
             yield passage.item(
                 "competition",
-                _weigh_hold(passage.block.text, inputs),
-                sentence,
+                _get_hold_severity(passage.block.text, inputs),
+                message,
                 _get_fix_target(passage.block.text, inputs),
             )
 
@@ -296,8 +302,8 @@ def _get_fix_target(text: str, inputs: ReadinessInput) -> str:
     return "wording" if text in inputs.asked else "counsel"
 
 
-def _weigh_hold(text: str, inputs: ReadinessInput) -> Severity:
-    """Only a person blocks a text: staff by referring it to counsel, or counsel by refusing it."""
+def _get_hold_severity(text: str, inputs: ReadinessInput) -> Severity:
+    """Return ``stop`` if staff referred the text to counsel or counsel refused it, otherwise ``mind``."""
     return Severity.stop if text in inputs.asked or text in inputs.refused else Severity.mind
 
 
@@ -316,15 +322,17 @@ def _describe_hold(text: str, language: str, inputs: ReadinessInput) -> LazyMess
 
 def check_flagships(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the brief highlights well-known members, and that they have joined the campaign."""
-    chosen = reading.brief.coalition.flagships
-    if not chosen:
-        sentence = msg("Consider featuring well-known members or works to attract attention.")
-        yield CheckResult("flagships", Severity.mind, sentence, "brief")
-    joined = {normalize_for_matching(name) for names in reading.given.members for name in names.values()}
-    for flagship in chosen:
-        if normalize_for_matching(flagship.member) not in joined:
-            sentence = msg("%(name)s is a featured member but is not taking part.", name=flagship.member)
-            yield CheckResult("flagships", Severity.mind, sentence, "brief")
+    flagships = reading.brief.coalition.flagships
+    if not flagships:
+        message = msg("Consider featuring well-known members or works to attract attention.")
+        yield CheckResult("flagships", Severity.mind, message, "brief")
+    joined_names = {
+        normalize_for_matching(name) for names in reading.given.members for name in names.values()
+    }
+    for flagship in flagships:
+        if normalize_for_matching(flagship.member) not in joined_names:
+            message = msg("%(name)s is a featured member but is not taking part.", name=flagship.member)
+            yield CheckResult("flagships", Severity.mind, message, "brief")
 
 
 # --- Annexes, whose letters depend on what is attached when the letter is sent ---
@@ -346,11 +354,11 @@ _FOREIGN_AFTER: Final = re.compile(r" (?:of|to) (?:(?:the|your|its|their|that)\b
 
 def check_annex_references(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each annex of this letter that the text cites is attached under that letter."""
-    enclosed = _list_enclosed_annexes(reading)
+    enclosed_letters = _list_enclosed_annexes(reading)
     for passage in reading.passages:
         text = unicodedata.normalize("NFKC", to_plain_text(passage.block.text, notes=True))
         for match in _ANNEX_REFERENCE.finditer(text):
-            if not match["name"] and match["letter"] in enclosed:
+            if not match["name"] and match["letter"] in enclosed_letters:
                 continue
             if _cites_own_annex(match, reading.given) and (
                 problem := _find_annex_problem(match, reading.given)
@@ -385,14 +393,14 @@ def _find_annex_problem(match: re.Match[str], inputs: ReadinessInput) -> tuple[L
     letters = assign_annex_letters(bool(inputs.exhibits), inputs.has_schedule, inputs.cites_list)
     cited, kind = match[0], _ANNEX_KINDS.get((match["name"] or "").lower())
     if kind is None:
-        attached = ord(letters.translations) + inputs.annexed_translations
-        if ord(match["letter"]) < attached:
+        first_unused = ord(letters.translations) + inputs.annexed_translations
+        if ord(match["letter"]) < first_unused:
             return None
         return msg("The text cites “%(cited)s”, but the letter has no such annex.", cited=cited), "text"
-    actual = getattr(letters, kind)
-    if actual == match["letter"]:
+    actual_letter = getattr(letters, kind)
+    if actual_letter == match["letter"]:
         return None
-    if actual:
+    if actual_letter:
         correct = letters.cite(kind, "ja" if cited.startswith("別紙") else "en")
         message = msg("The text cites “%(cited)s”. Change it to “%(correct)s”.", cited=cited, correct=correct)
         return message, "text"

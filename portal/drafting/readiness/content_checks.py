@@ -28,13 +28,13 @@ _LITIGATION_DEMANDS: Final = frozenset({"preserve-evidence", "delete-copies"})
 def _warn_if_missing(
     context: CheckContext,
     code: str,
-    sentence: LazyMessage,
-    has: Callable[[tuple[CheckedPassage, ...], str], bool],
+    message: LazyMessage,
+    is_present: Callable[[tuple[CheckedPassage, ...], str], bool],
 ) -> Iterator[CheckResult]:
-    """Yield a warning for the first language whose passages fail the test *has*."""
+    """Yield a warning for the first language whose passages fail the test *is_present*."""
     for language in context.languages:
-        if not has(context.get_passages(language), language):
-            yield CheckResult(code, Severity.mind, sentence, "text", language=language)
+        if not is_present(context.get_passages(language), language):
+            yield CheckResult(code, Severity.mind, message, "text", language=language)
             return
 
 
@@ -42,14 +42,14 @@ def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter names the association and says that it writes on behalf of others."""
     names = {normalize_for_matching(name) for name in reading.given.association.values()}
 
-    def has(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
+    def is_present(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
         purposes = (ClausePurpose.summary, ClausePurpose.standing)
         candidates = [passage for passage in passages if any(map(passage.matches_purpose, purposes))]
-        named = any(name in passage.text for passage in candidates for name in names)
-        return named and any(matches_pattern("elements.sender", passage) for passage in candidates)
+        is_named = any(name in passage.text for passage in candidates for name in names)
+        return is_named and any(matches_pattern("elements.sender", passage) for passage in candidates)
 
-    sentence = msg("The letter does not state who is sending it and on whose behalf.")
-    yield from _warn_if_missing(reading, "sender", sentence, has)
+    message = msg("The letter does not state who is sending it and on whose behalf.")
+    yield from _warn_if_missing(reading, "sender", message, is_present)
 
 
 def check_categories(reading: CheckContext) -> Iterator[CheckResult]:
@@ -57,7 +57,7 @@ def check_categories(reading: CheckContext) -> Iterator[CheckResult]:
     if reading.brief.coalition.categories:
         return
 
-    def has(passages: tuple[CheckedPassage, ...], language: str) -> bool:
+    def is_present(passages: tuple[CheckedPassage, ...], language: str) -> bool:
         fields = re.split(
             r",|、|\band\b|および|及び|・", normalize_for_matching(reading.brief.fields[language])
         )
@@ -69,34 +69,37 @@ def check_categories(reading: CheckContext) -> Iterator[CheckResult]:
         )
         return any(field.strip() in text for field in fields if field.strip())
 
-    sentence = msg("The members’ industries are not stated.")
-    yield from _warn_if_missing(reading, "categories", sentence, has)
+    message = msg("The members’ industries are not stated.")
+    yield from _warn_if_missing(reading, "categories", message, is_present)
 
 
 def check_product(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter names the product together with a date."""
     names = reading.brief.product.names
 
-    def has(passages: tuple[CheckedPassage, ...], language: str) -> bool:
+    def is_present(passages: tuple[CheckedPassage, ...], language: str) -> bool:
         return any(
             normalize_for_matching(names[language]) in passage.text
-            and any(figure.kind == "date" for figure in passage.quantities)
+            and any(quantity.kind == "date" for quantity in passage.quantities)
             for passage in passages
             if passage.matches_purpose(ClausePurpose.trigger)
         )
 
-    sentence = msg("The product name or release date is missing.")
-    yield from _warn_if_missing(reading, "product", sentence, has)
+    message = msg("The product name or release date is missing.")
+    yield from _warn_if_missing(reading, "product", message, is_present)
 
 
 def check_example(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that a paragraph cites an exhibit."""
 
-    def has(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
+    def is_present(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
         return any(passage.exhibits for passage in passages if not passage.is_demand)
 
     yield from _warn_if_missing(
-        reading, "example", msg("The letter does not include an observed fact supported by an exhibit."), has
+        reading,
+        "example",
+        msg("The letter does not include an observed fact supported by an exhibit."),
+        is_present,
     )
 
 
@@ -104,20 +107,20 @@ def check_law(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter names the law and cites a provision for each jurisdiction in the brief."""
     for jurisdiction in reading.brief.jurisdictions:
 
-        def has(
+        def is_present(
             passages: tuple[CheckedPassage, ...], _language: str, name: str = f"laws.{jurisdiction}"
         ) -> bool:
             candidates = [passage for passage in passages if passage.matches_purpose(ClausePurpose.law)]
             sections = {passage.section.id for passage in candidates if matches_pattern(name, passage)}
             return any(
-                figure.kind == "article"
+                quantity.kind == "article"
                 for passage in candidates
                 if passage.section.id in sections
-                for figure in passage.quantities
+                for quantity in passage.quantities
             )
 
-        sentence = msg("The letter does not cite any provision of %(law)s.", law=LAW_NAMES[jurisdiction])
-        yield from _warn_if_missing(reading, "law", sentence, has)
+        message = msg("The letter does not cite any provision of %(law)s.", law=LAW_NAMES[jurisdiction])
+        yield from _warn_if_missing(reading, "law", message, is_present)
 
 
 LAW_NAMES: Final = {
@@ -130,28 +133,28 @@ LAW_NAMES: Final = {
 
 def check_counter_arguments(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter answers each counter-argument in the brief, or at least one if it lists none."""
-    for wanted in reading.brief.frames or ("any",):
+    for argument in reading.brief.frames or ("any",):
 
-        def has(passages: tuple[CheckedPassage, ...], language: str, wanted: str = wanted) -> bool:
+        def is_present(passages: tuple[CheckedPassage, ...], language: str, argument: str = argument) -> bool:
             fact_sections = _sections_with_exhibits(passages)
-            name = f"frames.{wanted}" if get_pattern(f"frames.{wanted}", language) else "frames.any"
+            name = f"frames.{argument}" if get_pattern(f"frames.{argument}", language) else "frames.any"
             return any(
-                f"-frame-{wanted}" in f"{passage.source.id}-"
-                or (wanted == "any" and passage.source.purpose is ClausePurpose.frame)
+                f"-frame-{argument}" in f"{passage.source.id}-"
+                or (argument == "any" and passage.source.purpose is ClausePurpose.frame)
                 if passage.source is not None
                 else passage.section.id not in fact_sections and matches_pattern(name, passage)
                 for passage in passages
                 if not passage.is_demand
             )
 
-        sentence = (
+        message = (
             msg("The recipient’s arguments are not addressed.")
-            if wanted == "any"
+            if argument == "any"
             else msg(
-                "The letter does not address this argument from the questionnaire: %(frame)s.", frame=wanted
+                "The letter does not address this argument from the questionnaire: %(frame)s.", frame=argument
             )
         )
-        yield from _warn_if_missing(reading, "frame", sentence, has)
+        yield from _warn_if_missing(reading, "frame", message, is_present)
 
 
 def _sections_with_exhibits(passages: tuple[CheckedPassage, ...]) -> set[str]:
@@ -162,7 +165,7 @@ def _sections_with_exhibits(passages: tuple[CheckedPassage, ...]) -> set[str]:
 def check_talks_offer(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter offers talks."""
 
-    def has(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
+    def is_present(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
         return any(
             matches_pattern("elements.talks", passage)
             for passage in passages
@@ -170,7 +173,7 @@ def check_talks_offer(reading: CheckContext) -> Iterator[CheckResult]:
         )
 
     yield from _warn_if_missing(
-        reading, "talks", msg("The letter does not invite the recipient to negotiate."), has
+        reading, "talks", msg("The letter does not invite the recipient to negotiate."), is_present
     )
 
 
@@ -181,12 +184,12 @@ def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
     if not count:
         yield CheckResult("demands", Severity.mind, msg("The letter has no demands."), "text")
     elif count > (_MAX_REQUESTS if is_request else MAX_RECOMMENDED_DEMANDS):
-        sentence = msg("The letter has %(n)s demands. Consider making fewer.", n=count)
-        yield CheckResult("demands", Severity.mind, sentence, "text")
+        message = msg("The letter has %(n)s demands. Consider making fewer.", n=count)
+        yield CheckResult("demands", Severity.mind, message, "text")
     for passage in reading.get_passages(reading.languages[0]):
         if is_request and passage.source and passage.source.id in _LITIGATION_DEMANDS:
-            sentence = msg("This demand suggests legal action. Leave it out of a request letter.")
-            yield passage.item("demands", Severity.mind, sentence)
+            message = msg("This demand suggests legal action. Leave it out of a request letter.")
+            yield passage.item("demands", Severity.mind, message)
 
 
 def check_concrete_demands(reading: CheckContext) -> Iterator[CheckResult]:
@@ -194,11 +197,11 @@ def check_concrete_demands(reading: CheckContext) -> Iterator[CheckResult]:
     for passage in reading.passages:
         if not passage.is_demand or passage.source is not None:
             continue
-        vague = get_pattern("vague", passage.language)
-        match = vague.search(passage.text) if vague else None
+        vague_pattern = get_pattern("vague", passage.language)
+        match = vague_pattern.search(passage.text) if vague_pattern else None
         if match:
-            sentence = msg("“%(words)s” is vague. Ask for a specific action.", words=match[0].strip())
-            yield passage.item("concrete", Severity.mind, sentence)
+            message = msg("“%(words)s” is vague. Ask for a specific action.", words=match[0].strip())
+            yield passage.item("concrete", Severity.mind, message)
         elif not matches_pattern("verbs", passage) or len(passage.text) < _MIN_DEMAND_LENGTH.get(
             passage.language, 0
         ):

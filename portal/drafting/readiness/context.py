@@ -120,7 +120,7 @@ class CheckedPassage:
     @property
     def exhibits(self) -> frozenset[int]:
         """The numbers of the exhibits that the passage cites."""
-        return frozenset(int(figure.value) for figure in self.quantities if figure.kind == "exhibit")
+        return frozenset(int(quantity.value) for quantity in self.quantities if quantity.kind == "exhibit")
 
     @property
     def location(self) -> PassageLocation:
@@ -150,7 +150,7 @@ class CheckedPassage:
 
 @dataclass(frozen=True)
 class CheckContext:
-    """A letter prepared for the checks, with cached views of its text."""
+    """A letter prepared for the checks, with cached views of its text. Checks receive it as *reading*."""
 
     given: ReadinessInput
 
@@ -210,9 +210,9 @@ class CheckContext:
 def _matches_clause(clause: str, text: str) -> bool:
     """Return True if *text* mostly matches the clause, even if long values fill its placeholders."""
     pieces = [piece for piece in SLOT.split(clause)[::2] if piece]  # The odd items are placeholder names.
-    matched = sum(len(piece) for piece in pieces if piece in text)
+    matched_length = sum(len(piece) for piece in pieces if piece in text)
     return (
-        100 * matched >= MIN_CLAUSE_SIMILARITY * max(1, sum(map(len, pieces)))
+        100 * matched_length >= MIN_CLAUSE_SIMILARITY * max(1, sum(map(len, pieces)))
         or fuzz.ratio(clause, text) >= MIN_CLAUSE_SIMILARITY
     )
 

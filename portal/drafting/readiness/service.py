@@ -33,13 +33,13 @@ def check_letter_readiness(
     if letter.supplements:
         return ()
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
-    joined = [
+    joined_ids = [
         participant.member_id
         for participant in campaigns.list_participants(session, campaign.id)
         if participant.state == "joined"
     ]
     brief = briefs.brief_from_json(letter.brief) if letter.from_template else None
-    decided = holds.load_holds_by_text(session, holds.LETTER_KIND, letter.id)
+    by_text = holds.load_holds_by_text(session, holds.LETTER_KIND, letter.id)
     return checks.run_readiness_checks(
         ReadinessInput(
             document=document,
@@ -48,15 +48,15 @@ def check_letter_readiness(
             origins=letter.origins,
             clauses={clause.id: clause for clause in load_current_clauses(session)},
             exhibits=frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id)),
-            members=tuple(member.names for member in members.roll_members(session, joined)),
+            members=tuple(member.names for member in members.roll_members(session, joined_ids)),
             country=detect_country(
                 campaign.addressee.get("address") or (brief.addressee.address if brief else {})
             ),
             today=act.at.date(),
             due=due,
-            cleared=frozenset(text for text, hold in decided.items() if hold.is_clear),
-            asked=frozenset(text for text, hold in decided.items() if hold.decision is None),
-            refused={text: hold.reason or "" for text, hold in decided.items() if hold.decision == "refused"},
+            cleared=frozenset(text for text, hold in by_text.items() if hold.is_clear),
+            asked=frozenset(text for text, hold in by_text.items() if hold.decision is None),
+            refused={text: hold.reason or "" for text, hold in by_text.items() if hold.decision == "refused"},
             has_schedule=campaign.collects_works,
             cites_list=campaign.collects_works and campaign.letter_options.cites_list,
             annexed_translations=len(document.languages) - 1 if letter.brief.get("translation") else 0,

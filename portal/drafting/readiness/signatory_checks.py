@@ -19,9 +19,9 @@ def check_typed_signatories(document: Document) -> Iterator[CheckResult]:
     """Quote what looks like a signature block or a list of signatories, once for each language."""
     for language in document.languages:
         if lines := find_typed_signatories(document.sections[language]):
-            sentence = msg(
+            message = msg(
                 "The text seems to end with a typed signature or list of signatories: “%(lines)s”. It will "
                 "be printed as it is, whoever signs. The actual signatories are added automatically.",
                 lines=" / ".join(lines[:_MAX_QUOTED_LINES]) + (" …" if lines[_MAX_QUOTED_LINES:] else ""),
             )
-            yield CheckResult(TYPED_SIGNATORIES, Severity.mind, sentence, "text", language=language)
+            yield CheckResult(TYPED_SIGNATORIES, Severity.mind, message, "text", language=language)

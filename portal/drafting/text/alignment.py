@@ -101,16 +101,16 @@ def _iter_candidates(before: _Blocks, after: _Blocks) -> Iterator[tuple[PassageL
             positions_by_term[term].append(position)
     expected = 0
     for new_place, block in after.items():
-        shared = Counter(
+        shared_terms = Counter(
             position
             for term in _list_terms(block.text)
             if len(positions := positions_by_term.get(term, ())) <= _MAX_WORD_FREQUENCY
             for position in positions
         )
-        likely = [position for position, _ in shared.most_common(_MAX_CANDIDATES)]
+        best_positions = [position for position, _ in shared_terms.most_common(_MAX_CANDIDATES)]
         nearby = range(max(expected - _MAX_DRIFT, 0), min(expected + _MAX_DRIFT + 1, len(old_places)))
-        yield from ((old_places[position], new_place) for position in {*likely, *nearby})
-        expected = (likely[0] if likely else expected) + 1
+        yield from ((old_places[position], new_place) for position in {*best_positions, *nearby})
+        expected = (best_positions[0] if best_positions else expected) + 1
 
 
 def _list_terms(text: str) -> Iterable[object]:
@@ -168,10 +168,10 @@ def track_passage(place: PassageLocation, texts: Sequence[Sequence[Section]]) ->
             if place[0] and all(section.id != place[0] for section in new):
                 return None
             continue
-        later = _map_old_to_new(tuple(old), tuple(new))
-        if place not in later:
+        new_locations = _map_old_to_new(tuple(old), tuple(new))
+        if place not in new_locations:
             return None
-        place = later[place]
+        place = new_locations[place]
     return place
 
 
@@ -201,14 +201,14 @@ def preserve_block_ids(
         prevailing = {section.id: section for section in sections.get(new.prevails, ())}
         result = []
         for section in after:
-            model = prevailing.get(section.id)
-            if model is not None and _get_kinds(model) == _get_kinds(section):
-                ids = [block.id for block in model.blocks]
-            elif not before and model is None:
+            counterpart = prevailing.get(section.id)
+            if counterpart is not None and _get_kinds(counterpart) == _get_kinds(section):
+                ids = [block.id for block in counterpart.blocks]
+            elif not before and counterpart is None:
                 ids = [block.id for block in section.blocks]
             else:
-                taken = {block.id for block in model.blocks} if model else set()
-                ids = _assign_ids(section, matches, used_places, taken)
+                reserved_ids = {block.id for block in counterpart.blocks} if counterpart else set()
+                ids = _assign_ids(section, matches, used_places, reserved_ids)
             used_places.update((section.id, block_id) for block_id in ids)
             blocks = (
                 _keep_source(
@@ -236,9 +236,9 @@ def _assign_ids(
     section: Section,
     matches: Mapping[PassageLocation, PassageLocation],
     used_places: Collection[PassageLocation],
-    taken: Collection[str],
+    reserved_ids: Collection[str],
 ) -> list[str]:
-    """Return an id for each block of *section*: that of its match unless it is *taken*, or an unused one."""
+    """Return an id for each block of *section*: that of its match unless reserved, or an unused one."""
 
     def iter_unused(prefix: str) -> Iterator[str]:
         return (f"{prefix}{n}" for n in count(1) if (section.id, f"{prefix}{n}") not in used_places)
@@ -247,7 +247,7 @@ def _assign_ids(
     result = []
     for block in section.blocks:
         old_section, old_id = matches.get((section.id, block.id), ("", ""))
-        if old_section == section.id and old_id not in taken:
+        if old_section == section.id and old_id not in reserved_ids:
             result.append(old_id)
         else:
             result.append(next(demands if block.kind is BlockKind.demand else paragraphs))
@@ -267,20 +267,20 @@ def restore_section_ids(source: str, earlier: str) -> str:
         return source
     sections = [section for section in new.text.sections if section.heading]
     ids = {section.id: heading.id for section, (_, heading) in zip(sections, headings, strict=True)}
-    shared = Counter((place[0], match[0]) for place, match in match_blocks(old, sections).items())
-    titled = [section for section in old if section.heading]
-    same_heading = [(a.id, b.id) for a in sections for b in titled if a.heading == b.heading]
-    free = {section.id for section in titled} - set(ids.values())
-    for new_id, old_id in (*same_heading, *(pair for pair, _ in shared.most_common())):
-        if not ids[new_id] and old_id in free:
+    shared_blocks = Counter((place[0], match[0]) for place, match in match_blocks(old, sections).items())
+    old_sections = [section for section in old if section.heading]
+    same_heading = [(a.id, b.id) for a in sections for b in old_sections if a.heading == b.heading]
+    free_ids = {section.id for section in old_sections} - set(ids.values())
+    for new_id, old_id in (*same_heading, *(pair for pair, _ in shared_blocks.most_common())):
+        if not ids[new_id] and old_id in free_ids:
             ids[new_id] = old_id
-            free.remove(old_id)
+            free_ids.remove(old_id)
     used = {*ids.values(), *(section.id for section in old)}
-    unused = (f"s{n}" for n in count(len(titled) + 1) if f"s{n}" not in used)
+    unused_ids = (f"s{n}" for n in count(len(old_sections) + 1) if f"s{n}" not in used)
     lines = source.split("\n")
     for section, (line, heading) in zip(sections, headings, strict=True):
         if not heading.id:
-            lines[line - 1] = f"{lines[line - 1].rstrip()} {{#{ids[section.id] or next(unused)}}}"
+            lines[line - 1] = f"{lines[line - 1].rstrip()} {{#{ids[section.id] or next(unused_ids)}}}"
     return "\n".join(lines)
 
 
@@ -289,7 +289,7 @@ def find_unmoved(old: Sequence[_Item], new: Sequence[_Item], weights: Sequence[i
 
     They are the heaviest subsequence common to *old* and *new*. *weights* is parallel to *new*.
     """
-    places = {item_id: place for place, item_id in enumerate(old, 1)}
+    old_positions = {item_id: position for position, item_id in enumerate(old, 1)}
     # A Fenwick tree over old positions: the heaviest run that ends in each range, as (weight, last index).
     tree = [(0, -1)] * (len(old) + 1)
     predecessors: dict[int, int] = {}
@@ -301,14 +301,14 @@ def find_unmoved(old: Sequence[_Item], new: Sequence[_Item], weights: Sequence[i
         return best
 
     for index, (item_id, weight) in enumerate(zip(new, weights, strict=True)):
-        if place := places.get(item_id):
-            before, predecessors[index] = find_heaviest(place - 1)
-            while place < len(tree):
-                tree[place] = max(tree[place], (before + weight, index))
-                place += place & -place
-    staying: set[_Item] = set()
-    at = find_heaviest(len(old))[1]
-    while at >= 0:
-        staying.add(new[at])
-        at = predecessors[at]
-    return staying
+        if position := old_positions.get(item_id):
+            prefix_weight, predecessors[index] = find_heaviest(position - 1)
+            while position < len(tree):
+                tree[position] = max(tree[position], (prefix_weight + weight, index))
+                position += position & -position
+    unmoved: set[_Item] = set()
+    current = find_heaviest(len(old))[1]
+    while current >= 0:
+        unmoved.add(new[current])
+        current = predecessors[current]
+    return unmoved

@@ -59,7 +59,7 @@ def build_sections(entries: Iterable[Entry]) -> tuple[Section, ...]:
     nonblank = [entry for entry in entries if not entry.is_blank]
     start = next((n for n, entry in enumerate(nonblank) if not _is_head(entry)), len(nonblank))
     end = next((n for n, entry in enumerate(nonblank) if follows_signature(entry)), len(nonblank))
-    places = {
+    allowed_ranges = {
         **dict.fromkeys(HEAD_KINDS, range(start)),
         BlockKind.salutation: range(start, start + 1),
         BlockKind.closing: range(end - 1, end),
@@ -71,7 +71,7 @@ def build_sections(entries: Iterable[Entry]) -> tuple[Section, ...]:
             continue
         if not groups:
             groups.append((Heading("", id=OPENING_ID), []))
-        is_in_place = entry.kind not in places or position in places[entry.kind]
+        is_in_place = entry.kind not in allowed_ranges or position in allowed_ranges[entry.kind]
         groups[-1][1].append(entry if is_in_place else replace(entry, kind=BlockKind.paragraph))
     used = {heading.id for heading, _ in groups}
     ids = (f"s{n}" for n in count(1) if f"s{n}" not in used)
@@ -118,17 +118,17 @@ def split_at_signature(sections: Sequence[Section]) -> tuple[list[Section], list
 
 
 def _repair_lists(blocks: Iterable[Block]) -> Iterator[Block]:
-    deepest = 0
+    max_level = 0
     for original in blocks:
         block = original
         if block.kind is BlockKind.item:
-            block = replace(block, level=min(block.level, deepest, MAX_LIST_LEVEL))
+            block = replace(block, level=min(block.level, max_level, MAX_LIST_LEVEL))
             if block.style == BULLET:
                 block = replace(block, number=None)
             elif not can_number(block.style, block.number or 0):
                 number = block.number if can_number(DECIMAL, block.number or 0) else 1
                 block = replace(block, style=DECIMAL, number=number)
-        deepest = block.level + 1 if block.kind in LIST_KINDS else 0
+        max_level = block.level + 1 if block.kind in LIST_KINDS else 0
         yield block
 
 
@@ -154,9 +154,11 @@ def fill_rows(blocks: Iterable[Block]) -> list[Block]:
     filled: list[Block] = []
     for block in blocks:
         last = filled[-1] if filled else None
-        follows = last is not None and last.is_cell and last.row == block.row and last.column < block.column
-        first = last.column + 1 if last and follows else 0
-        filled += [*(replace(block, text="", column=n) for n in range(first, block.column)), block]
+        is_same_row = (
+            last is not None and last.is_cell and last.row == block.row and last.column < block.column
+        )
+        first_column = last.column + 1 if last and is_same_row else 0
+        filled += [*(replace(block, text="", column=n) for n in range(first_column, block.column)), block]
     return filled
 
 
@@ -182,10 +184,10 @@ def _assign_ids(blocks: Sequence[Block]) -> tuple[Block, ...]:
     used = {block.id for block in blocks}
     defaults = list(iter_default_ids(blocks))
     reserved = {default for block, default in zip(blocks, defaults, strict=True) if not block.id}
-    spare = (f"p{n}" for n in count(1) if f"p{n}" not in used and f"p{n}" not in reserved)
+    spare_ids = (f"p{n}" for n in count(1) if f"p{n}" not in used and f"p{n}" not in reserved)
     result = []
     for block, default in zip(blocks, defaults, strict=True):
-        block_id = block.id or (next(spare) if default in used else default)
+        block_id = block.id or (next(spare_ids) if default in used else default)
         used.add(block_id)
         result.append(replace(block, id=block_id))
     return tuple(result)

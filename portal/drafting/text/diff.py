@@ -161,14 +161,14 @@ def diff_tokens(
         if token in frequent and _weigh_word(word) <= _MAX_FILLER_WEIGHT
     }
     opcodes = list(_compute_opcodes(old, new, filler))
-    at = 1
-    while at < len(opcodes) - 1:
-        before, island, after = opcodes[at - 1 : at + 2]
+    pos = 1
+    while pos < len(opcodes) - 1:
+        before, island, after = opcodes[pos - 1 : pos + 2]
         if not (island.same and _is_island(before, island, after, old_words, new_words)):
-            at += 1
+            pos += 1
             continue
-        opcodes[at - 1 : at + 2] = [DiffOpcode(False, before.start, after.end, before.first, after.last)]
-        at = max(1, at - 2)  # The merged change may absorb the previous island too.
+        opcodes[pos - 1 : pos + 2] = [DiffOpcode(False, before.start, after.end, before.first, after.last)]
+        pos = max(1, pos - 2)  # The merged change may absorb the previous island too.
     return tuple(opcodes)
 
 
@@ -179,23 +179,23 @@ def _compute_opcodes(
 
     *filler* tokens, such as spaces, "of" and の, match only next to other matches.
     """
-    shorter = min(len(old), len(new))
-    head = next((n for n in range(shorter) if old[n] != new[n]), shorter)
-    remaining = shorter - head
-    tail = next((n for n in range(remaining) if old[-1 - n] != new[-1 - n]), remaining)
-    if head:
-        yield DiffOpcode(True, 0, head, 0, head)
-    middle = old[head : len(old) - tail], new[head : len(new) - tail]
-    start, first = head, head
+    min_length = min(len(old), len(new))
+    prefix = next((n for n in range(min_length) if old[n] != new[n]), min_length)
+    remaining = min_length - prefix
+    suffix = next((n for n in range(remaining) if old[-1 - n] != new[-1 - n]), remaining)
+    if prefix:
+        yield DiffOpcode(True, 0, prefix, 0, prefix)
+    middle = old[prefix : len(old) - suffix], new[prefix : len(new) - suffix]
+    old_start, new_start = prefix, prefix
     for old_at, new_at, size in _find_matching_blocks(*middle, filler):
-        old_index, new_index = head + old_at, head + new_at
-        if (old_index, new_index) != (start, first):
-            yield DiffOpcode(False, start, old_index, first, new_index)
+        old_index, new_index = prefix + old_at, prefix + new_at
+        if (old_index, new_index) != (old_start, new_start):
+            yield DiffOpcode(False, old_start, old_index, new_start, new_index)
         if size:
             yield DiffOpcode(True, old_index, old_index + size, new_index, new_index + size)
-        start, first = old_index + size, new_index + size
-    if tail:
-        yield DiffOpcode(True, len(old) - tail, len(old), len(new) - tail, len(new))
+        old_start, new_start = old_index + size, new_index + size
+    if suffix:
+        yield DiffOpcode(True, len(old) - suffix, len(old), len(new) - suffix, len(new))
 
 
 def _find_matching_blocks(

@@ -179,12 +179,12 @@ def _rebuild_blocks(
     outgoing: set[PassageLocation],
 ) -> Iterator[Block]:
     """Yield a section's new blocks. Only a new row can interrupt a table; other blocks wait for its end."""
-    waiting: list[Block] = []
+    deferred: list[Block] = []
     starts_table = False
     for row in rows:
         if not (row[0].is_cell and row[0].row):
-            yield from waiting
-            waiting, starts_table = [], True
+            yield from deferred
+            deferred, starts_table = [], True
         remaining = [
             replace(block, text="") if (section_id, block.id) in outgoing else block for block in row
         ]
@@ -197,21 +197,21 @@ def _rebuild_blocks(
             added = incoming.get((section_id, block.id), ())
             new_rows = list(takewhile(lambda new: new.is_cell and new.row, added))
             yield from new_rows
-            waiting += added[len(new_rows) :]
-    yield from waiting
+            deferred += added[len(new_rows) :]
+    yield from deferred
 
 
 def _renumber_items(entries: Sequence[Entry], originals: Iterable[Block]) -> list[Entry]:
     """Renumber each list from its original start, even across paragraphs. A new item joins its neighbours."""
     counters: dict[int, Iterator[int]] = {}  # By the identity of the block.
-    last: dict[tuple[int, str], Block] = {}
+    last_items: dict[tuple[int, str], Block] = {}
     for block in originals:
         if block.kind is BlockKind.item and block.number:
-            before = last.get((block.level, block.style))
-            continues = before is not None and before.number == block.number - 1
-            counters[id(block)] = counters[id(before)] if continues else count(block.number)
-            last[block.level, block.style] = block
-    # Join the item above or, failing that, the one below. Whatever is left starts a list of its own.
+            previous = last_items.get((block.level, block.style))
+            continues = previous is not None and previous.number == block.number - 1
+            counters[id(block)] = counters[id(previous)] if continues else count(block.number)
+            last_items[block.level, block.style] = block
+    # Join the item above or, failing that, the one below. Any remaining item starts a new list.
     for ordered, starts_lists in ((entries, False), (entries[::-1], False), (entries, True)):
         siblings: dict[int, Block] = {}
         for entry in ordered:
@@ -267,8 +267,8 @@ def rebase_change(change: TextChange, published: ParsedText, working: ParsedText
         return None if behind is None else replace(change, place=place, behind=behind)
     if change.kind is ChangeKind.reword and (change.text or change.start != change.end):
         old, new = get_passage_source(published, change.place) or "", get_passage_source(working, place) or ""
-        moved = map_range(old, new, change.start, change.end)
-        return None if moved is None else replace(change, place=place, start=moved[0], end=moved[1])
+        span = map_range(old, new, change.start, change.end)
+        return None if span is None else replace(change, place=place, start=span[0], end=span[1])
     return replace(change, place=place)
 
 
@@ -292,12 +292,12 @@ def skip_blocks(text: ParsedText, place: PassageLocation, sources: Sequence[str]
 
 def map_range(old: str, new: str, start: int, end: int) -> tuple[int, int] | None:
     """Map the range *start* to *end* of *old* to *new*. Return None if the range itself was changed."""
-    before = after = 0
+    old_pos = new_pos = 0
     for piece in redline.diff_text(old, new):
-        if piece.change is redline.DiffKind.same and before <= start and end <= before + len(piece.text):
-            return start - before + after, end - before + after
+        if piece.change is redline.DiffKind.same and old_pos <= start and end <= old_pos + len(piece.text):
+            return start - old_pos + new_pos, end - old_pos + new_pos
         if piece.change is not redline.DiffKind.added:
-            before += len(piece.text)
+            old_pos += len(piece.text)
         if piece.change is not redline.DiffKind.removed:
-            after += len(piece.text)
+            new_pos += len(piece.text)
     return (0, 0) if not old and not new and start == end == 0 else None
