@@ -41,10 +41,10 @@ from portal.lib.pdf.tables import LocalizedCell, PdfColumn, PdfRow, PdfTableStyl
 from portal.lib.pdf.text.line_breaks import wrap_to_width
 from portal.signoffs.quorum.rules import NO_MINIMUM
 
-_TALLY = ("roll", "approved", "declined", "abstained", "unanswered")
-_WIDTHS, _GUTTER, _SIZE = (26.0, 140.0, WIDTH - 166.0), 7.0, 7.8
+_TALLY_KEYS = ("roll", "approved", "declined", "abstained", "unanswered")
+_WIDTHS, _GUTTER, _FONT_SIZE = (26.0, 140.0, WIDTH - 166.0), 7.0, 7.8
 """Dimensions of the table of answers, in points, chosen so that a digest fits on one line."""
-_LINES = 14
+_MAX_ROW_LINES = 14
 
 
 class _CertificateContext(LayoutContext):
@@ -70,12 +70,12 @@ def render_certificate_pdf(record: Mapping[str, Any], images: Iterable[PdfImage]
         language=letter.main_language,
         made_at=datetime.combine(letter.day, time(), UTC),
     )
-    sheet = PdfCanvas(metadata, letter.size)
+    canvas = PdfCanvas(metadata, letter.size)
     pages = paginate_blocks(_layout_certificate(letter), letter.frame)
     draw_pages(
-        sheet, pages, letter.frame, PageDecorator(letter, multilingual_label("internal", letter.languages))
+        canvas, pages, letter.frame, PageDecorator(letter, multilingual_label("internal", letter.languages))
     )
-    return sheet.finish()
+    return canvas.finish()
 
 
 def _layout_certificate(letter: LayoutContext) -> Iterator[FlowBlock]:
@@ -133,30 +133,30 @@ def _build_letter_table(letter: LayoutContext) -> TableBlock:
             ),
         ),
     ]
-    named = [(multilingual_label(key, languages), value) for key, value in fields]
-    named += [
+    rows = [(multilingual_label(key, languages), value) for key, value in fields]
+    rows += [
         (
             multilingual_label("amended", languages, "\n"),
             f"{_format_amendment(letter, amendment)}\n{amendment['reason']}",
         )
         for amendment in (record.get("counted") or {}).get("amendments", ())
     ]
-    return build_details_table(letter, "letter", [*named, *_describe_procedure(letter)])
+    return build_details_table(letter, "letter", [*rows, *_describe_procedure(letter)])
 
 
 def _describe_procedure(letter: LayoutContext) -> Iterator[tuple[str, str]]:
     """Yield (label, value) for the assurance level, the sender and each company that was added late."""
-    counted, languages = letter.record.get("counted") or {}, letter.languages
-    if letter.layout < 5 or "assurance" not in counted:
+    summary, languages = letter.record.get("counted") or {}, letter.languages
+    if letter.layout < 5 or "assurance" not in summary:
         return
-    level = multilingual_label(f"assurance_{counted['assurance']}", languages, "\n")
+    level = multilingual_label(f"assurance_{summary['assurance']}", languages, "\n")
     yield multilingual_label("assurance", languages, "\n"), level
-    if sender := counted["sender"]:
+    if sender := summary["sender"]:
         lines = [replace_unprintable(sender["name"])]
         if sender["countersigned"]:
             lines.append(multilingual_label("sender_countersigned", languages, "\n"))
         yield multilingual_label("sent_by", languages, "\n"), "\n".join(lines)
-    for member in counted["added"]:
+    for member in summary["added"]:
         lines = [
             *dict.fromkeys(member["names"].values()),
             format_utc_time(member["at"], letter.main_language),
@@ -180,7 +180,7 @@ def _build_tally_table(letter: LayoutContext) -> TableBlock:
     fields = [(multilingual_label("verdict", languages), _format_verdict(letter, str(quorum["verdict"])))]
     fields += [
         (multilingual_label(f"tally_{key}", languages), format_count(int(tally[key])))
-        for key in _TALLY
+        for key in _TALLY_KEYS
         if key in tally
     ]
     if supporters := list_supporters(letter.record):
@@ -197,10 +197,10 @@ def _format_verdict(letter: LayoutContext, verdict: str) -> str:
 
 
 def _layout_signoffs(
-    letter: LayoutContext, heading: str, named: Sequence[Mapping[str, Any]]
+    letter: LayoutContext, heading: str, signatories: Sequence[Mapping[str, Any]]
 ) -> Iterator[FlowBlock]:
     """Yield a table of approvals, if there are any: each company's names, naming consent and evidence."""
-    if not named:
+    if not signatories:
         return
     languages = letter.languages
     yield build_heading(
@@ -210,12 +210,15 @@ def _layout_signoffs(
         bookmark=label(heading, letter.main_language),
     )
     rows: list[PdfRow] = []
-    for signatory in named:
+    for signatory in signatories:
         lines = [*dict.fromkeys([*signatory["names"].values(), *filter(None, [signatory.get("legal_name")])])]
         if signatory.get("recorded"):
             lines.append(multilingual_label(f"recorded_{signatory['recorded']}", languages, "\n"))
-        agreed = signatory.get("agreed", signatory["consent"])
-        consent = label("consent", letter.main_language), label(f"consent_{agreed}", letter.main_language)
+        consent_level = signatory.get("agreed", signatory["consent"])
+        consent = (
+            label("consent", letter.main_language),
+            label(f"consent_{consent_level}", letter.main_language),
+        )
         company = LocalizedCell("\n".join(lines), signatory.get("language") or letter.main_language)
         evidence = [*_get_answers(letter).get(signatory["member"], {}).get("evidence", ()), consent]
         rows += _build_answer_rows(
@@ -273,27 +276,31 @@ def _build_answer_rows(
     )
     style, width = get_sans_family(letter.main_language), _WIDTHS[-1] - _GUTTER
     lines = [
-        *(line for pair in pairs for line in wrap_to_width(replace_unprintable(pair), style, _SIZE, width)),
+        *(
+            line
+            for pair in pairs
+            for line in wrap_to_width(replace_unprintable(pair), style, _FONT_SIZE, width)
+        ),
         digest,
     ]
-    for start in range(0, len(lines), _LINES):
-        yield [*(("", "") if start else (number, company)), "\n".join(lines[start : start + _LINES])]
+    for start in range(0, len(lines), _MAX_ROW_LINES):
+        yield [*(("", "") if start else (number, company)), "\n".join(lines[start : start + _MAX_ROW_LINES])]
 
 
 def _build_answers_table(letter: LayoutContext, rows: Sequence[PdfRow]) -> TableBlock:
     columns = [
         PdfColumn(
-            multilingual_label(head, letter.languages, "\n"),
+            multilingual_label(header_key, letter.languages, "\n"),
             width,
             "left",
-            GREY if head == "number" else BLACK,
+            GREY if header_key == "number" else BLACK,
         )
-        for head, width in zip(("number", "name", "answer_evidence"), _WIDTHS, strict=True)
+        for header_key, width in zip(("number", "name", "answer_evidence"), _WIDTHS, strict=True)
     ]
     table_style = PdfTableStyle(
         get_sans_family(letter.main_language),
         get_serif_family(letter.main_language, bold=True),
-        _SIZE,
+        _FONT_SIZE,
         leading=10.2,
         pad=3,
         gutter=_GUTTER,
@@ -314,9 +321,9 @@ def _build_digests_table(letter: LayoutContext) -> TableBlock:
         ("seal_subject", str(seal.get("subject") or "")),
         ("seal_fingerprint", str(seal.get("fingerprint") or "")),
     ]
-    named = [(multilingual_label(key, languages), value) for key, value in fields]
-    named += [
+    rows = [(multilingual_label(key, languages), value) for key, value in fields]
+    rows += [
         (multilingual_label("exhibit", languages, " / ", n=exhibit["number"]), str(exhibit["sha256"]))
         for exhibit in record.get("exhibits") or []
     ]
-    return build_details_table(letter, "facts", named)
+    return build_details_table(letter, "facts", rows)

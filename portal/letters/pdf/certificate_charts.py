@@ -49,32 +49,32 @@ def layout_certificate_charts(letter: LayoutContext) -> Iterator[FlowBlock]:
         ("picture_timeline", "timeline", _build_timeline_chart),
     )
     style = get_sans_family(letter.main_language)
-    for name, part, draw in charts:
-        if not summary.get(part):
+    for name, section, build_chart in charts:
+        if not summary.get(section):
             continue
-        if part == "categories" and not any(row["category"] for row in summary[part]):
+        if section == "categories" and not any(row["category"] for row in summary[section]):
             continue
         yield build_heading(multilingual_label(name, letter.languages), letter.main_language, level=3)
-        if part == "territories":
+        if section == "territories":
             for language in letter.languages:
                 yield build_small_text(
-                    word("territories_key", language, n=summary[part]["worldwide"]), language, keep=True
+                    word("territories_key", language, n=summary[section]["worldwide"]), language, keep=True
                 )
-        for rows in _split_rows(part, summary[part]) if part in _MAX_ROWS else [summary[part]]:
-            picture = draw(letter, {**summary, part: rows}, name)
-            yield chart_renderer.build_chart_block(picture, style, WIDTH, language=letter.main_language)
+        for rows in _split_rows(section, summary[section]) if section in _MAX_ROWS else [summary[section]]:
+            chart = build_chart(letter, {**summary, section: rows}, name)
+            yield chart_renderer.build_chart_block(chart, style, WIDTH, language=letter.main_language)
 
 
 _MAX_ROWS: Final = {"conditions": 8, "categories": 16, "works": 9, "timeline": 10}
 """Maximum rows per chart. A chart cannot be split, so it must fit on one page."""
 
 
-def _split_rows(part: str, rows: Sequence[Mapping[str, Any]]) -> Iterator[Sequence[Mapping[str, Any]]]:
+def _split_rows(section: str, rows: Sequence[Mapping[str, Any]]) -> Iterator[Sequence[Mapping[str, Any]]]:
     """Split the rows into page-sized groups, keeping the rows for one kind of work together."""
-    names = list(dict.fromkeys(row.get("kind", number) for number, row in enumerate(rows)))
-    for start in range(0, len(names), _MAX_ROWS[part]):
-        chosen = set(names[start : start + _MAX_ROWS[part]])
-        yield [row for number, row in enumerate(rows) if row.get("kind", number) in chosen]
+    keys = list(dict.fromkeys(row.get("kind", number) for number, row in enumerate(rows)))
+    for start in range(0, len(keys), _MAX_ROWS[section]):
+        page_keys = set(keys[start : start + _MAX_ROWS[section]])
+        yield [row for number, row in enumerate(rows) if row.get("kind", number) in page_keys]
 
 
 def _build_chart_labels(letter: LayoutContext, name: str, description: str) -> ChartLabels:
@@ -121,9 +121,9 @@ def _get_category_name(category: str, language: str) -> str:
     return get_category_name(category, language) if category else word("no_category", language)
 
 
-def _format_category(letter: LayoutContext, typed: str) -> str:
+def _format_category(letter: LayoutContext, category: str) -> str:
     """Return a category's name in the letter's languages if it is well known, otherwise as entered."""
-    return " / ".join(dict.fromkeys(_get_category_name(typed, language) for language in letter.languages))
+    return " / ".join(dict.fromkeys(_get_category_name(category, language) for language in letter.languages))
 
 
 _PARTS = ("approved", "other", "unanswered")
@@ -158,7 +158,7 @@ def _build_approvals_chart(letter: LayoutContext, summary: Mapping[str, Any], na
     deadline = datetime.fromisoformat(summary["deadline"])
     languages, main = letter.languages, letter.main_language
 
-    def day(at: datetime) -> str:
+    def format_day(at: datetime) -> str:
         return format_short_date(at.astimezone(UTC).date(), main)
 
     approvals = ApprovalHistory(
@@ -172,10 +172,10 @@ def _build_approvals_chart(letter: LayoutContext, summary: Mapping[str, Any], na
     captions = ApprovalCaptions(
         approvals=f"{multilingual_label('tally_approved', languages)} {approved}",
         quorum=f"{multilingual_label('picture_quorum_line', languages)} {needed}",
-        deadline=f"{multilingual_label('picture_deadline', languages)} {day(deadline)}",
-        day=day,
+        deadline=f"{multilingual_label('picture_deadline', languages)} {format_day(deadline)}",
+        day=format_day,
     )
-    daily_counts = "; ".join(f"{day(at)}: {count}" for at, count in _get_daily_counts(changes))
+    daily_counts = "; ".join(f"{format_day(at)}: {count}" for at, count in _get_daily_counts(changes))
     chart_labels = _build_chart_labels(
         letter, name, f"{daily_counts}. {captions.deadline}" + (f". {captions.quorum}" if needed else "")
     )
@@ -199,13 +199,15 @@ def _build_works_chart(letter: LayoutContext, summary: Mapping[str, Any], name: 
         counts[label][row["year"]] = row["works"]
     bins, rows = bars.bin_by_year(counts)
     descriptions = []
-    for label, (row, other) in rows.items():
-        years = [f"{bars.format_year_range(span)} {n}" for span, n in zip(bins, row, strict=True) if n]
-        years += [f"{word('year_unknown', letter.main_language)} {other}"] if other else []
+    for label, (row, undated) in rows.items():
+        years = [
+            f"{bars.format_year_range(span)} {count}" for span, count in zip(bins, row, strict=True) if count
+        ]
+        years += [f"{word('year_unknown', letter.main_language)} {undated}"] if undated else []
         descriptions.append(f"{label}: {', '.join(years)}")
     chart_labels = _build_chart_labels(letter, name, "; ".join(descriptions))
-    unknown = multilingual_label("year_unknown", letter.languages)
-    return bars.draw_year_histograms(counts, said=chart_labels, unknown=unknown, width=_CHART_WIDTH)
+    unknown_label = multilingual_label("year_unknown", letter.languages)
+    return bars.draw_year_histograms(counts, said=chart_labels, unknown=unknown_label, width=_CHART_WIDTH)
 
 
 def _build_territories_map(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:

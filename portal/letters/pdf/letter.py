@@ -48,10 +48,10 @@ def render_letter_pdf(
         raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
     letter = LayoutContext(projection, {image.digest: image for image in pictures})
     with use_typesetter(_get_typesetter(letter)):
-        sheet = _draw_letter(letter, schedule_csv)
+        canvas = _draw_letter(letter, schedule_csv)
         for attachment in _build_attachments(letter, schedule_csv):
-            sheet.attach(attachment)
-        return sheet.finish()
+            canvas.attach(attachment)
+        return canvas.finish()
 
 
 def check_letter_layout(projection: Mapping[str, Any], schedule_csv: bytes) -> None:
@@ -59,16 +59,16 @@ def check_letter_layout(projection: Mapping[str, Any], schedule_csv: bytes) -> N
 
     This skips what cannot fail on content: loading the images, subsetting the fonts and writing the file.
     """
-    blanks = {
+    blank_images = {
         ref["drawn"]: JpegImage(ref["width"], ref["height"], b"") for ref in iter_image_refs(projection)
     }
-    letter = LayoutContext(projection, blanks)
+    letter = LayoutContext(projection, blank_images)
     with use_typesetter(_get_typesetter(letter)):
         _draw_letter(letter, schedule_csv)
 
 
 def _draw_letter(letter: LayoutContext, schedule_csv: bytes) -> PdfCanvas:
-    sheet = PdfCanvas(_build_metadata(letter), letter.size)
+    canvas = PdfCanvas(_build_metadata(letter), letter.size)
     layout_letter = assembly.layout_letter if letter.layout >= 5 else _layout_letter
     paginate = paginate_balanced if letter.layout >= 5 else paginate_blocks
     works = (
@@ -76,8 +76,8 @@ def _draw_letter(letter: LayoutContext, schedule_csv: bytes) -> PdfCanvas:
     )
     pages = paginate(layout_letter(letter, works), letter.frame)
     decorator = RunningHeads(letter, pages) if letter.layout >= 5 else PageDecorator(letter)
-    draw_pages(sheet, pages, letter.frame, decorator)
-    return sheet
+    draw_pages(canvas, pages, letter.frame, decorator)
+    return canvas
 
 
 def render_text_pdf(projection: Mapping[str, Any], pictures: Iterable[PdfImage] = ()) -> bytes:
@@ -85,9 +85,9 @@ def render_text_pdf(projection: Mapping[str, Any], pictures: Iterable[PdfImage] 
     letter = LayoutContext(projection, {image.digest: image for image in pictures})
     with use_typesetter(_get_typesetter(letter)):
         pages = paginate_balanced(assembly.layout_texts(letter), letter.frame)
-        sheet = PdfCanvas(_build_metadata(letter), letter.size)
-        draw_pages(sheet, pages, letter.frame, RunningHeads(letter, pages))
-        return sheet.finish()
+        canvas = PdfCanvas(_build_metadata(letter), letter.size)
+        draw_pages(canvas, pages, letter.frame, RunningHeads(letter, pages))
+        return canvas.finish()
 
 
 def _get_typesetter(letter: LayoutContext) -> Typesetter:
@@ -96,8 +96,8 @@ def _get_typesetter(letter: LayoutContext) -> Typesetter:
 
 def _layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield all blocks of layouts 3 and 4 in reading order."""
-    parts = letter.languages[:1] if letter.annexes_translations else letter.languages
-    for number, language in enumerate(parts):
+    languages = letter.languages[:1] if letter.annexes_translations else letter.languages
+    for number, language in enumerate(languages):
         if number:
             yield PageBreak()
         yield from layout_letter_body(letter, language)

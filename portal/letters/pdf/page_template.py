@@ -62,7 +62,7 @@ ALARM: Colour = (0.72, 0.07, 0.12)
 PALE: Colour = (0.97, 0.87, 0.87)
 _LABEL_WIDTH = 124.0
 """Width of the label column in a details table."""
-_LOGO = (104.0, 37.0)
+_MAX_LOGO_SIZE = (104.0, 37.0)
 """Maximum logo size in points, which fits beside a one-line name in two scripts."""
 
 
@@ -74,7 +74,7 @@ class LayoutContext:
     pictures: Mapping[str, PdfImage] = field(default_factory=dict)
 
     def get_image(self, named: Mapping[str, Any]) -> PdfImage:
-        """Return the image that a part of the record refers to. Raise `ValueError` if it was not supplied."""
+        """Return the image for the record's reference *named*. Raise `ValueError` if it was not supplied."""
         image = self.pictures.get(named["drawn"])
         if image is None:
             raise ValueError(f"the picture {named['drawn'][:16]} is missing")
@@ -186,8 +186,8 @@ class LayoutContext:
         if not by_language:
             return None
         # From layout 5, the last resort is English and does not depend on the order of the record's keys.
-        others = ("en", *sorted(by_language)) if self.layout >= 5 else by_language
-        for candidate in (language, *self.languages, *others):
+        fallbacks = ("en", *sorted(by_language)) if self.layout >= 5 else by_language
+        for candidate in (language, *self.languages, *fallbacks):
             if by_language.get(candidate):
                 return by_language[candidate]
         return None
@@ -219,7 +219,7 @@ def build_paragraph(text: str, language: str, **options: Any) -> TextBlock:
 
     The option ``of`` selects a subclass of `TextBlock`.
     """
-    kind: type[TextBlock] = options.pop("of", TextBlock)
+    block_class: type[TextBlock] = options.pop("of", TextBlock)
     size = options.pop("size", SIZE)
     settings: dict[str, Any] = {
         "style": get_serif_family(language),
@@ -229,7 +229,7 @@ def build_paragraph(text: str, language: str, **options: Any) -> TextBlock:
         "after": 6.5,
         **options,
     }
-    return kind(text, **settings)
+    return block_class(text, **settings)
 
 
 def build_heading(text: str, language: str, *, level: int = 1, **options: Any) -> TextBlock:
@@ -268,7 +268,7 @@ def measure_text_height(block: TextBlock) -> float:
 
 
 def fit_image_size(named: Mapping[str, Any], width: float, height: float) -> tuple[float, float]:
-    """Return the largest size in points at which an image fits the box without distortion."""
+    """Return the largest size in points at which the image *named* fits the box without distortion."""
     scale = min(width / named["width"], height / named["height"])
     return named["width"] * scale, named["height"] * scale
 
@@ -278,47 +278,47 @@ def build_letterhead(letter: LayoutContext, language: str) -> DrawingBlock:
     association = letter.record["association"]
     names: Names = association["names"]
     primary_name = letter.get_localized(names, language)
-    others = [name for name in dict.fromkeys(names.values()) if name != primary_name]
+    other_names = [name for name in dict.fromkeys(names.values()) if name != primary_name]
     address = [
         *(letter.get_localized(association.get("address"), language) or ()),
         association.get("contact") or "",
     ]
     logo = association.get("logo")
-    wide, high = fit_image_size(logo, *_LOGO) if logo else (0.0, 0.0)
-    beside = wide + 12 if logo else 0.0
-    bold, plain, note = (
+    logo_width, logo_height = fit_image_size(logo, *_MAX_LOGO_SIZE) if logo else (0.0, 0.0)
+    indent = logo_width + 12 if logo else 0.0
+    bold, plain, sans = (
         get_serif_family(language, bold=True),
         get_serif_family(language),
         get_sans_family(language),
     )
-    big = wrap_to_width(primary_name, bold, 17, 268 - beside)
-    under = [line for name in others for line in wrap_to_width(name, plain, 10, 268 - beside)]
-    right = [line for part in address if part for line in wrap_to_width(part, note, 8.5, 168)]
-    height = max(len(big) * 22 + len(under) * 14.5, len(right) * 12, high) + 12
+    name_lines = wrap_to_width(primary_name, bold, 17, 268 - indent)
+    other_lines = [line for name in other_names for line in wrap_to_width(name, plain, 10, 268 - indent)]
+    address_lines = [line for part in address if part for line in wrap_to_width(part, sans, 8.5, 168)]
+    height = max(len(name_lines) * 22 + len(other_lines) * 14.5, len(address_lines) * 12, logo_height) + 12
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
         if logo:
-            sheet.draw_figure(
+            canvas.draw_figure(
                 letter.get_image(logo),
-                (x, top - high, wide, high),
+                (x, top - logo_height, logo_width, logo_height),
                 language=language,
                 alternative=primary_name,
             )
-        node = sheet.tags.root.add("P", language=language)
-        with sheet.marked(node):
+        node = canvas.tags.root.add("P", language=language)
+        with canvas.marked(node):
             y = top - 16
-            for line in big:
-                sheet.draw_text(x + beside, y, line, 17, style=bold, colour=INK)
+            for line in name_lines:
+                canvas.draw_text(x + indent, y, line, 17, style=bold, colour=INK)
                 y -= 22
             y += 4.5
-            for line in under:
-                sheet.draw_text(x + beside, y, line, 10, style=plain, colour=INK)
+            for line in other_lines:
+                canvas.draw_text(x + indent, y, line, 10, style=plain, colour=INK)
                 y -= 14.5
             y = top - 9
-            for line in right:
-                sheet.draw_text(x + WIDTH, y, line, 8.5, style=note, align="right", colour=GREY)
+            for line in address_lines:
+                canvas.draw_text(x + WIDTH, y, line, 8.5, style=sans, align="right", colour=GREY)
                 y -= 12
-        sheet.rule(x, top - height, x + WIDTH, weight=1.2, colour=INK)
+        canvas.rule(x, top - height, x + WIDTH, weight=1.2, colour=INK)
 
     return DrawingBlock(height, paint, after=24)
 
@@ -331,60 +331,60 @@ class PageDecorator:
         self._letter, self._what = letter, what or letter.edition
 
     def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
-        letter, frame, (_, high) = self._letter, self._letter.frame, self._letter.size
+        letter, frame, (_, height) = self._letter, self._letter.frame, self._letter.size
         if letter.watermarks:
             self._stamp(sheet)
         style = get_sans_family(letter.main_language)
         with sheet.artifact("Pagination"):
             if page > 1:
                 name = letter.get_localized(letter.record["association"]["names"], letter.main_language)
-                left = f"{letter.reference}   {name}".strip()
+                header = f"{letter.reference}   {name}".strip()
                 sheet.draw_text(
-                    frame.left, high - 52, truncate_line(left, 340, 8.5), 8.5, style=style, colour=GREY
+                    frame.left, height - 52, truncate_line(header, 340, 8.5), 8.5, style=style, colour=GREY
                 )
                 day = letter.get_local_date(letter.main_language) or format_western_date(
                     letter.day, letter.main_language
                 )
-                sheet.draw_text(frame.right, high - 52, day, 8.5, style=style, align="right", colour=GREY)
+                sheet.draw_text(frame.right, height - 52, day, 8.5, style=style, align="right", colour=GREY)
             is_labelled = letter.shows_labels(letter.main_language)
-            foot = (
+            page_label = (
                 word("page", letter.main_language, page=page, pages=pages)
                 if is_labelled
                 else f"{page} / {pages}"
             )
-            sheet.draw_text(frame.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
+            sheet.draw_text(frame.right, 42, page_label, 8.5, style=style, align="right", colour=GREY)
             if is_labelled or page > 1 or self._what != letter.edition:
                 sheet.draw_text(frame.left, 42, self._what, 8.5, style=style, colour=GREY)
         if page > 1:
-            sheet.rule(frame.left, high - 58, frame.right, weight=0.4, colour=HAIRLINE_GREY)
+            sheet.rule(frame.left, height - 58, frame.right, weight=0.4, colour=HAIRLINE_GREY)
 
     @cached_property
     def _watermarks(self) -> list[str]:
         """The path of each stamp, which is the same on every page."""
-        style, (wide, high) = get_serif_family("ja", bold=True), self._letter.size
+        style, (width, height) = get_serif_family("ja", bold=True), self._letter.size
         return [
-            draw_text_outlines(style, stamp, 62, wide / 2 + 90 * line, high / 2, 52)
+            draw_text_outlines(style, stamp, 62, width / 2 + 90 * line, height / 2, 52)
             for line, stamp in enumerate(self._letter.watermarks)
         ]
 
-    def _stamp(self, sheet: PdfCanvas) -> None:
+    def _stamp(self, canvas: PdfCanvas) -> None:
         """Draw a large, pale watermark across the page and a text banner at the top.
 
         The watermark is drawn as outlines, so that it does not appear in copied text.
         """
-        letter, (wide, high) = self._letter, self._letter.size
+        letter, (width, height) = self._letter, self._letter.size
         style = get_sans_family("ja")
-        with sheet.artifact("Background"):
-            for big in self._watermarks:
-                sheet.put(f"q {format_rgb(PALE)} rg {big} Q")
-        with sheet.artifact("Pagination"):
+        with canvas.artifact("Background"):
+            for outline in self._watermarks:
+                canvas.put(f"q {format_rgb(PALE)} rg {outline} Q")
+        with canvas.artifact("Pagination"):
             key = ("draft" if letter.draft else "rehearsal") + ("_banner" if letter.layout >= 5 else "")
             notice = multilingual_label(key, letter.languages, "  ")
-            footer_text = "   ".join((*letter.watermarks, notice))
-            size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(footer_text) * 8.5 / 1000))
+            banner = "   ".join((*letter.watermarks, notice))
+            size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(banner) * 8.5 / 1000))
             rgb = format_rgb(ALARM)
-            sheet.put(f"{rgb} RG 0.8 w {letter.frame.left:.2f} {high - 36:.2f} {WIDTH:.2f} 17 re S")
-            sheet.draw_text(wide / 2, high - 31, footer_text, size, style=style, align="centre", colour=ALARM)
+            canvas.put(f"{rgb} RG 0.8 w {letter.frame.left:.2f} {height - 36:.2f} {WIDTH:.2f} 17 re S")
+            canvas.draw_text(width / 2, height - 31, banner, size, style=style, align="centre", colour=ALARM)
 
 
 def truncate_line(text: str, width: float, size: float) -> str:
@@ -395,47 +395,49 @@ def truncate_line(text: str, width: float, size: float) -> str:
 
 def build_reference_block(letter: LayoutContext, language: str) -> DrawingBlock:
     """Build the delivery line and addressee on the left, and the reference and date on the right."""
-    plain, bold, note = (
+    plain, bold, sans = (
         get_serif_family(language),
         get_serif_family(language, bold=True),
         get_sans_family(language),
     )
     rows = [(word("reference", language), letter.reference)] if letter.reference else []
     rows.append((word("date", language), format_letter_date(letter.day, language, letter.languages)))
-    label = max(note.width(name) for name, _ in rows) * 8.5 / 1000 + 10
-    value = max(plain.width(text) for _, text in rows) * SIZE / 1000
+    label_width = max(sans.width(name) for name, _ in rows) * 8.5 / 1000 + 10
+    value_width = max(plain.width(text) for _, text in rows) * SIZE / 1000
     lines: list[tuple[str, bool]] = [
-        (line, strong)
-        for text, strong in get_addressee_lines(letter, language)
-        for line in wrap_to_width(text, bold if strong else plain, SIZE, 252) or [""]
+        (line, is_bold)
+        for text, is_bold in get_addressee_lines(letter, language)
+        for line in wrap_to_width(text, bold if is_bold else plain, SIZE, 252) or [""]
     ]
-    step = get_leading(language)
+    leading = get_leading(language)
     delivery = letter.get_localized(letter.record.get("delivery"), language)
-    delivery_lines = wrap_to_width(str(delivery), note, 8.5, WIDTH - value - label - 12) if delivery else []
-    above = max(len(rows) * step, len(delivery_lines) * 12.0) + 10
-    height = max(len(lines), 2) * step + above
+    delivery_lines = (
+        wrap_to_width(str(delivery), sans, 8.5, WIDTH - value_width - label_width - 12) if delivery else []
+    )
+    header_height = max(len(rows) * leading, len(delivery_lines) * 12.0) + 10
+    height = max(len(lines), 2) * leading + header_height
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
         y = top - 11
-        with sheet.marked(sheet.tags.root.add("P", language=language)):
+        with canvas.marked(canvas.tags.root.add("P", language=language)):
             for name, text in rows:
-                left = x + WIDTH - value - label
+                left = x + WIDTH - value_width - label_width
                 if name:
-                    sheet.draw_text(left, y, name, 8.5, style=note, colour=GREY)
-                sheet.draw_text(left + label, y, text, SIZE, style=plain)
-                y -= step
+                    canvas.draw_text(left, y, name, 8.5, style=sans, colour=GREY)
+                canvas.draw_text(left + label_width, y, text, SIZE, style=plain)
+                y -= leading
         y = top - 11
         if delivery_lines:
-            with sheet.marked(sheet.tags.root.add("P", language=language)):
+            with canvas.marked(canvas.tags.root.add("P", language=language)):
                 for line in delivery_lines:
-                    sheet.draw_text(x, y, line, 8.5, style=note, colour=GREY)
+                    canvas.draw_text(x, y, line, 8.5, style=sans, colour=GREY)
                     y -= 12
-        y = top - above - 11
-        with sheet.marked(sheet.tags.root.add("P", language=language)):
-            for line, strong in lines:
+        y = top - header_height - 11
+        with canvas.marked(canvas.tags.root.add("P", language=language)):
+            for line, is_bold in lines:
                 if line:
-                    sheet.draw_text(x, y, line, SIZE, style=bold if strong else plain)
-                y -= step
+                    canvas.draw_text(x, y, line, SIZE, style=bold if is_bold else plain)
+                y -= leading
 
     return DrawingBlock(height, paint, after=20)
 
@@ -464,17 +466,17 @@ def build_details_table(letter: LayoutContext, title: str, shown: Sequence[tuple
         pad=1.8,
         gutter=6,
     )
-    available = (_LABEL_WIDTH - table_style.gutter) * 1000 / table_style.size
+    max_width = (_LABEL_WIDTH - table_style.gutter) * 1000 / table_style.size
 
-    def label(name: str) -> str:
+    def wrap_label(name: str) -> str:
         """Split a bilingual label over two lines if it does not fit on one."""
         return (
             name
-            if table_style.style.width(name.replace("\n", " ")) <= available
+            if table_style.style.width(name.replace("\n", " ")) <= max_width
             else name.replace(" / ", "\n")
         )
 
-    rows: list[PdfRow] = [[label(name), value] for name, value in shown if value]
+    rows: list[PdfRow] = [[wrap_label(name), value] for name, value in shown if value]
     columns = [
         PdfColumn(multilingual_label(title, letter.languages), _LABEL_WIDTH, "left", GREY),
         PdfColumn("", WIDTH - _LABEL_WIDTH),

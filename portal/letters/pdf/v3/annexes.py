@@ -103,12 +103,12 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     remaining_width = WIDTH - sum(widths)
     widths[1] = remaining_width * (0.6 if has_creators else 0.47)
     widths[2] = remaining_width - widths[1]
-    kind = "kind" if letter.record["layout"] < 5 else "type"
+    kind_key = "kind" if letter.record["layout"] < 5 else "type"
     header_keys = [
         "number",
         "title",
         "creators" if has_creators else "title_other",
-        kind,
+        kind_key,
         "year",
         "identifiers",
     ]
@@ -123,10 +123,12 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
         if width
     ]
     rows: list[PdfRow | GroupHeading] = []
-    kinds = {name: get_work_kind_label(name, letter.main_language) for name in {work.kind for work in works}}
+    kind_labels = {
+        name: get_work_kind_label(name, letter.main_language) for name in {work.kind for work in works}
+    }
     variant_members = _find_members_with_glyph_variants(letter)
-    for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
-        group = list(owned)
+    for (english, japanese), owner_works in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
+        group = list(owner_works)
         owner_languages = {
             variant_members[name]["language"] if name in variant_members else "" for name in english
         }
@@ -146,7 +148,7 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
         rows += [
             _build_work_row(
                 work,
-                kinds[work.kind],
+                kind_labels[work.kind],
                 owner_language,
                 has_identifiers=has_identifiers,
                 has_creators=has_creators,
@@ -176,9 +178,9 @@ def _format_owners(letter: LayoutContext, english: Sequence[str], japanese: Sequ
     )
 
 
-def _format_works_count(letter: LayoutContext, n: int) -> str:
-    key = "works_count_one" if n == 1 else "works_count"
-    return multilingual_label(key, letter.languages, " / ", n=format_count(n))
+def _format_works_count(letter: LayoutContext, count: int) -> str:
+    key = "works_count_one" if count == 1 else "works_count"
+    return multilingual_label(key, letter.languages, " / ", n=format_count(count))
 
 
 def _build_work_row(

@@ -24,7 +24,7 @@ from portal.lib.pdf.text_table import LazyNode
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
 
 _INDENT = 24.0
-_NOTE: Final = 8.5
+_NOTE_SIZE: Final = 8.5
 _NOTE_INDENT: Final = 11.0
 
 
@@ -51,12 +51,12 @@ def layout_letter_body(letter: LayoutContext, language: str) -> Iterator[FlowBlo
 
 def _layout_supplement_preamble(letter: LayoutContext, language: str) -> Iterator[TextBlock]:
     """Yield a supplement's preamble: the letter that it joins and the new number of supporters."""
-    first, joining = letter.record["supplements"], letter.record["signatories"]["total"]
-    day = format_western_date(date.fromisoformat(first["date"]), language)
-    title = word("supplement", language, reference=first["reference"], date=day)
+    original, joining = letter.record["supplements"], letter.record["signatories"]["total"]
+    day = format_western_date(date.fromisoformat(original["date"]), language)
+    title = word("supplement", language, reference=original["reference"], date=day)
     yield build_paragraph(title, language, style=get_serif_family(language, bold=True), before=4, after=2)
     yield build_paragraph(word("supplement_joins", language), language, after=2)
-    counts = {"joining": joining, "withdrawn": first["withdrawn"], "total": first["before"] + joining}
+    counts = {"joining": joining, "withdrawn": original["withdrawn"], "total": original["before"] + joining}
     yield build_paragraph(word("supplement_count", language, **counts), language)
 
 
@@ -64,9 +64,9 @@ def _layout_sections(letter: LayoutContext, language: str) -> Iterator[FlowBlock
     """Yield the letter's sections."""
     if "supplements" in letter.record:
         yield from _layout_supplement_preamble(letter, language)
-    texts = ParagraphBuilder(language)
+    builder = ParagraphBuilder(language)
     for number, section in enumerate(letter.record["sections"].get(language, ())):
-        yield from _layout_section(section, texts)
+        yield from _layout_section(section, builder)
         if number == 0 and letter.record.get("coalition"):
             yield build_paragraph(render_coalition_paragraph(letter.record["coalition"], language), language)
 
@@ -86,10 +86,10 @@ def layout_translations(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak
             for title_language in letter.languages
         ]
         yield build_heading("\n".join(titles), letter.main_language, bookmark=titles[0])
-        only = word(
+        notice = word(
             "translation_only", language, prevailing=get_language_name(letter.main_language, language)
         )
-        yield build_small_text(only, language, colour=GREY, after=6)
+        yield build_small_text(notice, language, colour=GREY, after=6)
         yield build_heading(str(letter.get_localized(letter.record["subject"], language)), language, level=2)
         yield from _layout_sections(letter, language)
 
@@ -107,10 +107,10 @@ class ParagraphBuilder:
 
     def paragraph(self, text: str, **options: Any) -> TextBlock:
         """Build a paragraph from the record's markup, with its emphasis and footnotes."""
-        parsed = parse_spans(text)
-        if all(span.kind is SpanKind.words for span in parsed):
-            return build_paragraph("".join(span.text for span in parsed), self.language, **options)
-        pieces = [piece for n, span in enumerate(parsed) for piece in self._pieces(span, parsed[:n])]
+        spans = parse_spans(text)
+        if all(span.kind is SpanKind.words for span in spans):
+            return build_paragraph("".join(span.text for span in spans), self.language, **options)
+        pieces = [piece for i, span in enumerate(spans) for piece in self._pieces(span, spans[:i])]
         plain_text = "".join(piece.text for piece in pieces)
         return build_paragraph(plain_text, self.language, of=RichTextBlock, pieces=pieces, **options)
 
@@ -127,11 +127,11 @@ class ParagraphBuilder:
             mark = to_superscript(self._notes)
             yield TextSpan(mark, get_serif_family("en"), self._note(mark, span.text))
 
-    def _note(self, mark: str, words: str) -> TextBlock:
+    def _note(self, mark: str, text: str) -> TextBlock:
         return build_paragraph(
-            words,
+            text,
             self.language,
-            size=_NOTE,
+            size=_NOTE_SIZE,
             tag="Note",
             label=mark,
             label_style=get_serif_family("en"),
@@ -140,26 +140,28 @@ class ParagraphBuilder:
         )
 
 
-def _layout_section(section: Mapping[str, Any], texts: ParagraphBuilder) -> Iterator[FlowBlock]:
-    language = texts.language
+def _layout_section(section: Mapping[str, Any], builder: ParagraphBuilder) -> Iterator[FlowBlock]:
+    language = builder.language
     if section.get("heading"):
         yield build_heading(section["heading"], language, level=2, bookmark=section["heading"], depth=1)
     items = LazyNode("L")
     blocks = section.get("blocks", ())
     for block, following in zip(blocks, [*blocks[1:], None], strict=True):
         if block["kind"] == "demand":
-            yield from _layout_demand(block, texts, items)
+            yield from _layout_demand(block, builder, items)
         else:
             items = LazyNode("L")
             # Keep an introduction such as "We therefore ask:" on the same page as the first demand.
-            leads = following is not None and following["kind"] == "demand"
-            yield texts.paragraph(block["text"], keep=leads)
+            is_lead_in = following is not None and following["kind"] == "demand"
+            yield builder.paragraph(block["text"], keep=is_lead_in)
 
 
-def _layout_demand(block: Mapping[str, Any], texts: ParagraphBuilder, items: LazyNode) -> Iterator[TextBlock]:
+def _layout_demand(
+    block: Mapping[str, Any], builder: ParagraphBuilder, items: LazyNode
+) -> Iterator[TextBlock]:
     """Yield a demand with a hanging number, followed by its deadline."""
-    deadline, language = block.get("deadline"), texts.language
-    yield texts.paragraph(
+    deadline, language = block.get("deadline"), builder.language
+    yield builder.paragraph(
         block["text"],
         label=f"{block['number']}.",
         label_style=get_serif_family(language, bold=True),
@@ -170,23 +172,23 @@ def _layout_demand(block: Mapping[str, Any], texts: ParagraphBuilder, items: Laz
         after=2.0 if deadline else 6.5,
     )
     if deadline:
-        by = word("by_deadline", language, date=format_western_date(date.fromisoformat(deadline), language))
-        yield build_paragraph(by, language, style=get_serif_family(language, bold=True), indent=_INDENT)
+        due = word("by_deadline", language, date=format_western_date(date.fromisoformat(deadline), language))
+        yield build_paragraph(due, language, style=get_serif_family(language, bold=True), indent=_INDENT)
 
 
 def _layout_prevailing_clause(letter: LayoutContext, language: str) -> Iterator[TextBlock]:
     if len(letter.languages) < 2:
         return
     prevailing = str(letter.record.get("prevails") or letter.main_language)
-    named = letter.languages[1:] if letter.annexes_translations else letter.languages
+    listed_languages = letter.languages[1:] if letter.annexes_translations else letter.languages
     # With an annex, the clause is repeated in the translation's language.
-    readers = letter.languages if letter.annexes_translations else (language,)
-    for number, reader in enumerate(readers):
+    locales = letter.languages if letter.annexes_translations else (language,)
+    for number, locale in enumerate(locales):
         clause = word(
             "prevails_alone" if letter.annexes_translations else "prevails",
-            reader,
-            languages=word("and", reader).join(get_language_name(tag, reader) for tag in named),
-            prevailing=get_language_name(prevailing, reader),
+            locale,
+            languages=word("and", locale).join(get_language_name(tag, locale) for tag in listed_languages),
+            prevailing=get_language_name(prevailing, locale),
             letter=_get_annex_letter(letter, 0),
         )
-        yield build_small_text(clause, reader, before=0 if number else 10, colour=GREY)
+        yield build_small_text(clause, locale, before=0 if number else 10, colour=GREY)

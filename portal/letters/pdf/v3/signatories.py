@@ -27,7 +27,7 @@ _MAX_SINGLE_COLUMN = 24
 """With more members than this, and one name each, the list uses two columns."""
 _MAX_OFFICERS_PER_PAGE = 6
 """Up to this many officers fit on one page and are kept together."""
-_STAMP = 62.0
+_STAMP_SIZE = 62.0
 """Side of the association's stamp in points: 22 mm, the size of a physical seal."""
 
 
@@ -49,11 +49,11 @@ def layout_signatories(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]
     if any(signatory.get("recorded") for signatory in named):
         for language in letter.languages:
             yield build_small_text(label("members_recorded", language), language, after=1, size=9)
-    left = total - len(named)
-    if left and named:
-        key = "members_unnamed_one" if left == 1 else "members_unnamed"
+    unnamed = total - len(named)
+    if unnamed and named:
+        key = "members_unnamed_one" if unnamed == 1 else "members_unnamed"
         for language in letter.languages:
-            yield build_paragraph(label(key, language, n=format_count(left)), language, before=6, after=2)
+            yield build_paragraph(label(key, language, n=format_count(unnamed)), language, before=6, after=2)
     yield from _layout_mandate(letter)
 
 
@@ -67,63 +67,65 @@ def _format_total(named: int, total: int, language: str) -> str:
 def _build_names_table(letter: LayoutContext, named: list[Mapping[str, Any]]) -> TableBlock:
     """Build the table of number, legal name in its own script, and name in Latin or another script."""
     languages = letter.languages
-    under = letter.record.get("categories")
+    categories = letter.record.get("categories")
     rows: list[PdfRow | GroupHeading] = []
-    for before, member in zip([None, *named], named, strict=False):
-        if under and (before is None or before["category"] != member["category"]):
+    for previous, member in zip([None, *named], named, strict=False):
+        if categories and (previous is None or previous["category"] != member["category"]):
             rows.append(
                 GroupHeading(
                     " / ".join(
                         _capitalize_first(text)
-                        for _, text in letter.list_translations(under[member["category"]])
+                        for _, text in letter.list_translations(categories[member["category"]])
                     )
                 )
             )
         names, member_language = member["names"], member.get("language") or letter.main_language
-        first = letter.get_localized(names, member_language) or ""
-        second = next((name for key, name in names.items() if key != member_language and name != first), "")
+        legal_name = letter.get_localized(names, member_language) or ""
+        other_name = next(
+            (name for key, name in names.items() if key != member_language and name != legal_name), ""
+        )
         mark = "*" if member.get("recorded") else ""
         rows.append(
             (
                 f"{member['position']}{mark}",
-                LocalizedCell(str(first), member_language),
-                LocalizedCell(str(second), "en"),
+                LocalizedCell(str(legal_name), member_language),
+                LocalizedCell(str(other_name), "en"),
             )
         )
-    number = 34.0
-    half = (WIDTH - number) / 2
+    number_width = 34.0
+    half = (WIDTH - number_width) / 2
     columns = [
-        PdfColumn(multilingual_label("number", languages), number + 22, "left", GREY),
+        PdfColumn(multilingual_label("number", languages), number_width + 22, "left", GREY),
         PdfColumn(multilingual_label("name_original", languages), half - 11),
         PdfColumn(multilingual_label("name_latin", languages), half - 11),
     ]
     style, bold = get_serif_family(letter.main_language), get_serif_family(letter.main_language, bold=True)
-    continued = multilingual_label("continued", languages, " ") if under else ""
+    continued = multilingual_label("continued", languages, " ") if categories else ""
     table_style = PdfTableStyle(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
     if len(named) > _SMALL_FONT_THRESHOLD:
         table_style = replace(table_style, size=8.2, leading=10.6, pad=1.7)
     if letter.record["layout"] >= 4 and all(
         len(set(signatory["names"].values())) == 1 for signatory in named
     ):
-        across = 2 if len(named) > _MAX_SINGLE_COLUMN else 1
-        name = PdfColumn(multilingual_label("name", languages), WIDTH / across - columns[0].width)
-        columns, rows = [columns[0], name] * across, list(_arrange_in_columns(rows, across))
+        per_row = 2 if len(named) > _MAX_SINGLE_COLUMN else 1
+        name = PdfColumn(multilingual_label("name", languages), WIDTH / per_row - columns[0].width)
+        columns, rows = [columns[0], name] * per_row, list(_arrange_in_columns(rows, per_row))
     return TableBlock(columns, rows, table_style, before=10, after=4)
 
 
 def _arrange_in_columns(
-    rows: Iterable[PdfRow | GroupHeading], across: int
+    rows: Iterable[PdfRow | GroupHeading], per_row: int
 ) -> Iterator[PdfRow | GroupHeading]:
-    """Rearrange the number and name cells into *across* members per row. A category starts a new row."""
-    line: list[str | LocalizedCell] = []
+    """Rearrange the number and name cells into *per_row* members per row. A category starts a new row."""
+    cells: list[str | LocalizedCell] = []
     for row in (*rows, None):
-        if line and (row is None or isinstance(row, GroupHeading) or len(line) == 2 * across):
-            yield [*line, "", ""][: 2 * across]
-            line = []
+        if cells and (row is None or isinstance(row, GroupHeading) or len(cells) == 2 * per_row):
+            yield [*cells, "", ""][: 2 * per_row]
+            cells = []
         if isinstance(row, GroupHeading):
             yield row
         elif row is not None:
-            line += row[:2]
+            cells += row[:2]
 
 
 def _capitalize_first(text: str) -> str:
@@ -157,38 +159,38 @@ def layout_countersignatures(letter: LayoutContext) -> Iterator[FlowBlock]:
     stamp = letter.record["association"].get("stamp")
     if stamp:
         yield _build_stamp(letter, stamp)
-    beside = _STAMP + 12 if stamp else 0.0
-    together = len(signatures) <= _MAX_OFFICERS_PER_PAGE
+    stamp_space = _STAMP_SIZE + 12 if stamp else 0.0
+    keep_together = len(signatures) <= _MAX_OFFICERS_PER_PAGE
     for number, signature in enumerate(signatures, 1):
-        left = beside if number == 1 else 0.0
-        officer = _build_officer_block(letter, signature, WIDTH - 14 - left, least=left)
-        officer.keep = together and number < len(signatures)
+        reserved = stamp_space if number == 1 else 0.0
+        officer = _build_officer_block(letter, signature, WIDTH - 14 - reserved, min_height=reserved)
+        officer.keep = keep_together and number < len(signatures)
         yield officer
 
 
 def _build_stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> DrawingBlock:
     """Build the association's stamp, drawn to the right of the officers. It takes no vertical space."""
-    wide, high = fit_image_size(stamp, _STAMP, _STAMP)
-    whose = letter.get_localized(letter.record["association"]["names"], letter.main_language)
-    alternative = label("stamp", letter.main_language, association=whose)
+    width, height = fit_image_size(stamp, _STAMP_SIZE, _STAMP_SIZE)
+    association_name = letter.get_localized(letter.record["association"]["names"], letter.main_language)
+    alt_text = label("stamp", letter.main_language, association=association_name)
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        sheet.draw_figure(
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        canvas.draw_figure(
             letter.get_image(stamp),
-            (x + WIDTH - wide, top - high, wide, high),
+            (x + WIDTH - width, top - height, width, height),
             language=letter.main_language,
-            alternative=alternative,
+            alternative=alt_text,
         )
 
     return DrawingBlock(0.0, paint, keep=True)
 
 
 def _build_officer_block(
-    letter: LayoutContext, signature: Mapping[str, Any], width: float, *, least: float
+    letter: LayoutContext, signature: Mapping[str, Any], width: float, *, min_height: float
 ) -> DrawingBlock:
-    """Build one officer's block, *width* points wide and at least *least* points high."""
+    """Build one officer's block, *width* points wide and at least *min_height* points high."""
     main = letter.main_language
-    step = get_leading(main)
+    leading = get_leading(main)
     names = "  ".join(dict.fromkeys(text for _, text in letter.list_translations(signature["names"])))
     names = names or str(letter.get_localized(signature["names"], main))
     titles = join_translations(letter, signature.get("title"))
@@ -196,27 +198,27 @@ def _build_officer_block(
         label("countersigned_at", language, at=format_utc_time(signature["at"], language))
         for language in letter.languages
     ]
-    at = " / ".join(times)
-    if get_sans_family(main).width(at) * 8.0 / 1000 > width:
-        at = "\n".join(times)  # Otherwise a line break could separate a date from its time.
+    time_text = " / ".join(times)
+    if get_sans_family(main).width(time_text) * 8.0 / 1000 > width:
+        time_text = "\n".join(times)  # Otherwise a line break could separate a date from its time.
     digest = f"{label('evidence_digest', main)}: {signature['digest']}" if signature.get("digest") else ""
     lines = [(names, get_serif_family(main, bold=True), 11.0)]
     lines += [(titles, get_serif_family(main), 10.0)] if titles else []
-    lines += [(text, get_sans_family(main), 8.0) for text in (at, digest) if text]
-    broken = [
+    lines += [(text, get_sans_family(main), 8.0) for text in (time_text, digest) if text]
+    wrapped = [
         (line, style, size) for text, style, size in lines for line in wrap_to_width(text, style, size, width)
     ]
-    height = max(sum(step if size > 9 else 12 for _, _, size in broken) + 6, least)
+    height = max(sum(leading if size > 9 else 12 for _, _, size in wrapped) + 6, min_height)
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
         y = top - 12
-        with sheet.marked(sheet.tags.root.add("P", language=main)):
-            for line, style, size in broken:
+        with canvas.marked(canvas.tags.root.add("P", language=main)):
+            for line, style, size in wrapped:
                 colour = GREY if size < 9 else BLACK
-                sheet.draw_text(x + 14, y, line, size, style=style, colour=colour)
-                y -= step if size > 9 else 12
-        with sheet.artifact():
-            sheet.put(f"0.1 0.17 0.3 RG 1.6 w {x + 1:.2f} {top:.2f} m {x + 1:.2f} {top - height:.2f} l S")
+                canvas.draw_text(x + 14, y, line, size, style=style, colour=colour)
+                y -= leading if size > 9 else 12
+        with canvas.artifact():
+            canvas.put(f"0.1 0.17 0.3 RG 1.6 w {x + 1:.2f} {top:.2f} m {x + 1:.2f} {top - height:.2f} l S")
 
     return DrawingBlock(height, paint, after=10, text=max(names, titles, key=len))
 

@@ -21,39 +21,40 @@ from portal.lib.pdf.tables import TableBlock
 from portal.lib.qr_codes import build_qr_matrix
 
 QR_SIZE = 92.0  # Side of the QR code in points. Modules of at least 0.9 mm scan from paper.
-_SIZES = (9.0, 8.6, 8.2, 7.8)
+_FONT_SIZES = (9.0, 8.6, 8.2, 7.8)
 """Font sizes to try, largest first, so that the text fits one page for any paper and languages."""
 
 
 def layout_verification_page(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
     """Yield the blocks of the verification page."""
     yield PageBreak()
-    whole = replace(letter.frame, first_top=letter.frame.top)
-    code = build_qr_code(letter)
-    for size in _SIZES:
-        blocks = list(_layout_page(letter, code, size))
-        if len(paginate_blocks(blocks, whole)) == 1:
+    frame = replace(letter.frame, first_top=letter.frame.top)
+    qr_code = build_qr_code(letter)
+    for size in _FONT_SIZES:
+        blocks = list(_layout_page(letter, qr_code, size))
+        if len(paginate_blocks(blocks, frame)) == 1:
             break
     yield from blocks
 
 
-def _layout_page(letter: LayoutContext, code: DrawingBlock, size: float) -> Iterator[FlowBlock]:
+def _layout_page(letter: LayoutContext, qr_code: DrawingBlock, size: float) -> Iterator[FlowBlock]:
     languages = letter.languages
     title = multilingual_label("proof", languages, "\n")
-    head = build_heading(
+    heading = build_heading(
         title, letter.main_language, bookmark=label("proof", letter.main_language), narrow=QR_SIZE + 16
     )
-    yield head
-    yield code
+    yield heading
+    yield qr_code
     is_self_made = (letter.record.get("seal") or {}).get("self_made")
     checks = ("check_1", "check_2_self_made" if is_self_made else "check_2", "check_3")
-    free = QR_SIZE + 12 - measure_text_height(head)  # The remaining height of the QR code beside the text.
+    # The remaining height of the QR code beside the text.
+    qr_overhang = QR_SIZE + 12 - measure_text_height(heading)
     for language in languages:
         for text in _get_proof_statements(letter, language):
             block = build_small_text(
-                text, language, size=size, after=2.5, narrow=QR_SIZE + 16 if free > 0 else 0.0
+                text, language, size=size, after=2.5, narrow=QR_SIZE + 16 if qr_overhang > 0 else 0.0
             )
-            free -= measure_text_height(block)
+            qr_overhang -= measure_text_height(block)
             yield block
         for number, key in enumerate(checks, 1):
             text = label(
@@ -95,8 +96,8 @@ def _get_proof_statements(letter: LayoutContext, language: str) -> list[str]:
         explanations.insert(0, label("rehearsal", language))
     notes = [label("proves_self_made", language)] if seal.get("self_made") else []
     notes.append(label("proves_time" if seal.get("timestamped") else "proves_no_time", language))
-    joint = "" if language == "ja" else " "
-    return [*explanations, joint.join(notes)]
+    separator = "" if language == "ja" else " "
+    return [*explanations, separator.join(notes)]
 
 
 def build_qr_code(letter: LayoutContext) -> DrawingBlock:
@@ -105,7 +106,7 @@ def build_qr_code(letter: LayoutContext) -> DrawingBlock:
     matrix = build_qr_matrix(url)
     side = QR_SIZE / len(matrix)
 
-    def paint(sheet: PdfCanvas, x: float, _top: float) -> None:
+    def paint(canvas: PdfCanvas, x: float, _top: float) -> None:
         left, upper = x + WIDTH - QR_SIZE, letter.frame.top - 1.6
         columns = [f"{left + column * side:.3f} " for column in range(len(matrix))]
         rows = [f"{upper - (row + 1) * side:.3f} {side:.3f} {side:.3f} re" for row in range(len(matrix))]
@@ -115,8 +116,8 @@ def build_qr_code(letter: LayoutContext) -> DrawingBlock:
             for column in compress(columns, modules)
         ]
         alternative = multilingual_label("qr_alternative", letter.languages, " / ", url=url)
-        with sheet.marked(sheet.tags.root.add("Figure", alternative=alternative)):
-            sheet.put(f"0 0 0 rg {' '.join(squares)} f")
+        with canvas.marked(canvas.tags.root.add("Figure", alternative=alternative)):
+            canvas.put(f"0 0 0 rg {' '.join(squares)} f")
 
     return DrawingBlock(0.0, paint, keep=True)
 
@@ -128,7 +129,7 @@ def _layout_facts(letter: LayoutContext) -> Iterator[TableBlock]:
     subject = str(seal.get("subject") or "")
     if seal.get("self_made"):
         subject += f" ({multilingual_label('seal_self_made', languages)})"
-    stamped = "time_third_party" if seal.get("timestamped") else "time_none"
+    timestamp_key = "time_third_party" if seal.get("timestamped") else "time_none"
     fields = [
         ("reference", letter.reference),
         ("edition", letter.edition),
@@ -145,7 +146,7 @@ def _layout_facts(letter: LayoutContext) -> Iterator[TableBlock]:
         ("log_key", str(log.get("vkey") or "")),
         ("seal_subject", subject),
         ("seal_fingerprint", str(seal.get("fingerprint") or "")),
-        ("seal_time", multilingual_label(stamped, languages)),
+        ("seal_time", multilingual_label(timestamp_key, languages)),
     ]
     yield build_details_table(
         letter, "facts", [(multilingual_label(key, languages), value) for key, value in fields]

@@ -116,10 +116,10 @@ def layout_translations(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak
             for reader in letter.languages
         ]
         yield build_heading("\n".join(dict.fromkeys(titles)), letter.main_language, bookmark=titles[0])
-        only = label(
+        notice = label(
             "translation_only", language, prevailing=get_language_name(letter.main_language, language)
         )
-        yield build_small_text(only, language, colour=GREY, after=6)
+        yield build_small_text(notice, language, colour=GREY, after=6)
         yield from _layout_translation(letter, language)
 
 
@@ -181,8 +181,8 @@ def _get_ending(layout: LetterText) -> list[str]:
     _, closing = _split_closing(sections)
     texts = [block.text for section in sections for block in section.blocks if not block.is_cell]
     lines = {line.strip() for text in texts for line in text.split("\n")}
-    is_open = language == "ja" and "以上" not in lines and ("記" in lines or not closing)
-    return [*filter(None, [closing]), *["以上"] * is_open]
+    needs_ending = language == "ja" and "以上" not in lines and ("記" in lines or not closing)
+    return [*filter(None, [closing]), *["以上"] * needs_ending]
 
 
 def _layout_text(letter: LayoutContext, layout: LetterText) -> Iterator[FlowBlock]:
@@ -208,25 +208,25 @@ def _layout_text(letter: LayoutContext, layout: LetterText) -> Iterator[FlowBloc
 
 def _layout_supplement_preamble(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     """Yield a supplement's preamble: the letter that it joins and the new totals."""
-    first, joining = letter.record["supplements"], letter.record["signatories"]["total"]
-    day = format_date(letter, date.fromisoformat(first["date"]), language)
-    title = _label("supplement", language, reference=first["reference"], date=day)
+    original, joining = letter.record["supplements"], letter.record["signatories"]["total"]
+    day = format_date(letter, date.fromisoformat(original["date"]), language)
+    title = _label("supplement", language, reference=original["reference"], date=day)
     yield build_paragraph(title, language, style=get_serif_family(language, bold=True), after=2)
     supporters = count_supporters(letter.record)
     lines = [_label("supplement_signs" if supporters else "supplement_joins", language)]
-    earlier = first.get("supporters", {"before": 0, "withdrawn": 0})
-    has_supporters = bool(supporters or "supporters" in first)
-    if not has_supporters or joining or first["before"] or first["withdrawn"]:
-        lines.append(_format_joining("supplement_count", language, joining, first))
+    supporter_counts = original.get("supporters", {"before": 0, "withdrawn": 0})
+    has_supporters = bool(supporters or "supporters" in original)
+    if not has_supporters or joining or original["before"] or original["withdrawn"]:
+        lines.append(_format_joining("supplement_count", language, joining, original))
     if has_supporters:
-        lines.append(_format_joining("supplement_supporters", language, supporters, earlier))
+        lines.append(_format_joining("supplement_supporters", language, supporters, supporter_counts))
     for number, line in enumerate(lines, 1):
         yield build_paragraph(line, language, after=2 if number < len(lines) else 12)
 
 
-def _format_joining(key: str, language: str, joining: int, earlier: Mapping[str, int]) -> str:
-    total = earlier["before"] + joining
-    return _label(key, language, joining=joining, withdrawn=earlier["withdrawn"], total=total)
+def _format_joining(key: str, language: str, joining: int, counts: Mapping[str, int]) -> str:
+    total = counts["before"] + joining
+    return _label(key, language, joining=joining, withdrawn=counts["withdrawn"], total=total)
 
 
 def _layout_precedence_clause(letter: LayoutContext, layout: LetterText) -> Iterator[FlowBlock]:
@@ -235,26 +235,26 @@ def _layout_precedence_clause(letter: LayoutContext, layout: LetterText) -> Iter
         return
     language = layout.language
     # Without a heading of its own, the clause would read as part of the last section.
-    is_headed = (
+    has_heading = (
         letter.layout >= 6 and letter.shows_labels(language) and any(part.heading for part in layout.body)
     )
-    if is_headed:
+    if has_heading:
         yield build_heading(_label("language", language), language, level=2)
-    named = letter.languages[1:] if letter.annexes_translations else letter.languages
+    listed_languages = letter.languages[1:] if letter.annexes_translations else letter.languages
     clauses = {
         _label(
             "translated" if letter.annexes_translations else "prevails",
-            reader,
-            languages=label("and", reader).join(get_language_name(tag, reader) for tag in named),
-            prevailing=get_language_name(letter.main_language, reader),
+            locale,
+            languages=label("and", locale).join(get_language_name(tag, locale) for tag in listed_languages),
+            prevailing=get_language_name(letter.main_language, locale),
             annex=_get_translation_annex(letter, 0),
             document=letter.noun,
-            both="Both" if len(named) == 2 else "All",
-        ): reader
-        for reader in (letter.languages if letter.annexes_translations else (language,))
+            both="Both" if len(listed_languages) == 2 else "All",
+        ): locale
+        for locale in (letter.languages if letter.annexes_translations else (language,))
     }
-    for number, (clause, reader) in enumerate(clauses.items()):
-        yield TextLayout(reader).build_plain_paragraph(clause, before=0 if number or is_headed else 6)
+    for number, (clause, locale) in enumerate(clauses.items()):
+        yield TextLayout(locale).build_plain_paragraph(clause, before=0 if number or has_heading else 6)
 
 
 # --- After the signature ---
@@ -266,9 +266,9 @@ def _layout_contact(letter: LayoutContext, language: str) -> Iterator[FlowBlock]
     if not contact:
         return
     name, title = (contact.get(f"{key}_{language}") or contact.get(key) for key in ("name", "title"))
-    parts, between = ((title, name), "\u3000") if language == "ja" else ((name, title), ", ")
+    parts, separator = ((title, name), "\u3000") if language == "ja" else ((name, title), ", ")
     is_labelled = letter.shows_labels(language)
-    lines = [between.join(filter(None, parts))]
+    lines = [separator.join(filter(None, parts))]
     lines += [
         _label(key, language, value=contact[key]) if is_labelled else contact[key]
         for key in ("email", "phone")
@@ -288,5 +288,5 @@ def layout_cc(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     prefix = label("cc", language)
     indent = get_serif_family(language).width(prefix) * SIZE / 1000 + 7
     for number, line in enumerate(letter.record["addressee"].get("cc", ())):
-        first: dict[str, Any] = {} if number else {"label": prefix, "before": 12}
-        yield build_paragraph(line, language, justify=False, indent=indent, after=0, **first)
+        label_options: dict[str, Any] = {} if number else {"label": prefix, "before": 12}
+        yield build_paragraph(line, language, justify=False, indent=indent, after=0, **label_options)

@@ -41,11 +41,11 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "sha256": {"en": "SHA-256 hash value", "ja": "ハッシュ値"},
     "listed": {"en": "Annex {annex}, No. {number}", "ja": "別紙{annex}・番号{number}"},
 }
-_IMAGE: Final = (280.0, 118.0)
+_IMAGE_BOX: Final = (280.0, 118.0)
 """Maximum size of an image in points, so that two bilingual exhibits fit on a page."""
-_LARGE_IMAGE: Final = (WIDTH, 254.0)
+_LARGE_IMAGE_BOX: Final = (WIDTH, 254.0)
 """The same from layout 6: a video frame fills the width of the text, so that its details can be compared."""
-_SIZE: Final = 8.3
+_FONT_SIZE: Final = 8.3
 _GUTTER: Final = 9.0
 
 
@@ -59,9 +59,9 @@ def layout_exhibits(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     if any("sha256" in exhibit for exhibit in exhibits):
         for language in letter.label_languages:
             yield build_small_text(_LABELS["intro"][language], language, size=9, after=2, keep=True)
-    listed = _find_listed_works(exhibits, works)
+    works_by_title = _find_listed_works(exhibits, works)
     for exhibit in exhibits:
-        yield from _layout_exhibit(letter, exhibit, listed.get(exhibit.get("work") or ""))
+        yield from _layout_exhibit(letter, exhibit, works_by_title.get(exhibit.get("work") or ""))
 
 
 def _find_listed_works(
@@ -76,7 +76,7 @@ def _find_listed_works(
 
 
 def _layout_exhibit(
-    letter: LayoutContext, exhibit: Mapping[str, Any], listed: ScheduleRow | None
+    letter: LayoutContext, exhibit: Mapping[str, Any], work: ScheduleRow | None
 ) -> Iterator[FlowBlock]:
     """Yield one exhibit. Its blocks stay on one page unless they are taller than a page."""
     number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
@@ -89,13 +89,15 @@ def _layout_exhibit(
     for language, text in letter.list_translations(exhibit.get("title")):
         yield build_paragraph(text, language, after=1.0, keep=True)
     if exhibit.get("picture"):
-        yield build_exhibit_image(letter, exhibit, _IMAGE if letter.layout < 6 else _LARGE_IMAGE)
+        yield build_exhibit_image(letter, exhibit, _IMAGE_BOX if letter.layout < 6 else _LARGE_IMAGE_BOX)
     for language, text in letter.list_translations(exhibit.get("note")):
         yield build_paragraph(text, language, size=9.5, after=1.0, keep=True)
     for language in letter.label_languages if exhibit.get("addressee_only") else ():
-        yield build_small_text(_LABELS["not_public"][language], language, size=_SIZE, after=1.0, keep=True)
+        yield build_small_text(
+            _LABELS["not_public"][language], language, size=_FONT_SIZE, after=1.0, keep=True
+        )
     details = {
-        "work": _describe_work(letter, listed) if listed else exhibit.get("work"),
+        "work": _describe_work(letter, work) if work else exhibit.get("work"),
         "product_version": exhibit.get("product_version"),
         "prompt": exhibit.get("prompt"),
         "url": exhibit.get("url"),
@@ -109,19 +111,19 @@ def _layout_details(letter: LayoutContext, details: Mapping[str, str | None]) ->
     """Yield each value after a hanging label. Unlike a table row, a long prompt can span pages."""
     language = "ja" if "ja" in letter.languages else letter.main_language
     labels = {key: _join_label(letter, key) for key in details}
-    indent = max(map(get_sans_family(language).width, labels.values())) * _SIZE / 1000 + _GUTTER
-    shown = [(key, value) for key, value in details.items() if value]
-    for number, (key, value) in enumerate(shown, 1):
+    indent = max(map(get_sans_family(language).width, labels.values())) * _FONT_SIZE / 1000 + _GUTTER
+    entries = [(key, value) for key, value in details.items() if value]
+    for number, (key, value) in enumerate(entries, 1):
         yield build_small_text(
             value,
             language,
-            size=_SIZE,
+            size=_FONT_SIZE,
             leading=11.8,
             label=labels[key],
             indent=indent,
             before=3.0 if number == 1 else 0.0,
             after=1.0,
-            keep=number < len(shown),
+            keep=number < len(entries),
             language_tag=letter.main_language,
         )
 
@@ -135,8 +137,8 @@ def _describe_work(letter: LayoutContext, work: ScheduleRow) -> str:
     """Return the work's titles and its place in the schedule."""
     translated = (work.title_ja if language == "ja" else work.title_en for language in letter.languages)
     titles = " / ".join(dict.fromkeys(filter(None, (work.title, *translated))))
-    place = _join_label(letter, "listed", annex=get_annex_letters(letter).schedule, number=work.number)
-    return f"{titles}（{place}）" if letter.main_language == "ja" else f"{titles} ({place})"
+    citation = _join_label(letter, "listed", annex=get_annex_letters(letter).schedule, number=work.number)
+    return f"{titles}（{citation}）" if letter.main_language == "ja" else f"{titles} ({citation})"
 
 
 def _format_capture_time(letter: LayoutContext, at: str | None) -> str:

@@ -22,9 +22,9 @@ _MAX_IMAGE_HEIGHT: Final = 340.0
 """In points: half the text area, so that an image never leaves more than half a page empty."""
 _MIN_IMAGE_DPI: Final = 110
 """A small image is printed at this resolution instead of being enlarged to the width of the text."""
-_IN_CITATION: Final = r"\b\d{1,4} (?=[A-Z]\.[A-Z\d])|[A-Z]\.[A-Z]\. (?=[\d§])|[A-Z]\.\dd (?=\d)"
+_CITATION_SPACE: Final = r"\b\d{1,4} (?=[A-Z]\.[A-Z\d])|[A-Z]\.[A-Z]\. (?=[\d§])|[A-Z]\.\dd (?=\d)"
 """The spaces in a citation such as 17 U.S.C. § 106, 598 U.S. 508 or 804 F.3d 202."""
-_UNBROKEN: Final = re.compile(f"{TextLayout.unbroken.pattern}|{_IN_CITATION}")
+_UNBROKEN: Final = re.compile(f"{TextLayout.unbroken.pattern}|{_CITATION_SPACE}")
 
 
 class LetterText(TextLayout):
@@ -94,16 +94,16 @@ class LetterText(TextLayout):
         """Build an image, centred in the text. It stays with its description, which follows as a caption."""
         image, margin = asdict(body_image), self._margin
         available = WIDTH - margin
-        wide, high = fit_image_size(
+        width, height = fit_image_size(
             image, min(available, body_image.width * 72 / _MIN_IMAGE_DPI), _MAX_IMAGE_HEIGHT
         )
 
-        def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-            sheet.draw_figure(
+        def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+            canvas.draw_figure(
                 self._letter.get_image(image),
-                (x + margin + (available - wide) / 2, top - high, wide, high),
+                (x + margin + (available - width) / 2, top - height, width, height),
                 language=self.language,
                 alternative=description,
             )
 
-        return DrawingBlock(high, paint, before=4.0, after=4.0, keep=True)
+        return DrawingBlock(height, paint, before=4.0, after=4.0, keep=True)

@@ -27,7 +27,7 @@ from portal.lib.pdf.pagination import DrawingBlock, FlowBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
 from portal.members.names import get_letter_names
 
-_LOGO: Final = (104.0, 37.0)
+_LOGO_BOX: Final = (104.0, 37.0)
 _ADDRESS_WIDTH: Final = 28 * SIZE
 _SENDER_WIDTH: Final = 22 * SIZE
 _AGENT_LABELS: Final = ("Agent for service: ", "送達代理人：")
@@ -50,15 +50,15 @@ def layout_opening(
     """Yield everything above the text in *language*, including the legends and references of *text*."""
     is_joint = bool(letter.joint_issuers)
     if language == "ja":
-        dated = _build_japanese_head(letter)
+        date_block = _build_japanese_head(letter)
     else:
         yield from (
             _layout_joint_letterhead(letter, language)
             if is_joint
             else [template.build_letterhead(letter, language)]
         )
-        dated = _build_date_line(letter, language)
-    yield replace(dated, after=0.0) if text and text.has_references else dated
+        date_block = _build_date_line(letter, language)
+    yield replace(date_block, after=0.0) if text and text.has_references else date_block
     yield from text.layout_head() if text else ()
     if not letter.is_statement:
         yield from _layout_addressee(letter, language)
@@ -87,7 +87,7 @@ def _layout_addressee(letter: LayoutContext, language: str) -> Iterator[FlowBloc
 def list_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str, bool]]:
     """Return (line, is_bold) pairs. Japanese runs from the address to the person, other languages in reverse.
 
-    Further recipients follow exactly as entered, after a blank line if the addressee takes several.
+    Further recipients follow exactly as entered, after a blank line if the addressee has several lines.
     """
     addressee = letter.record["addressee"]
     name, office, person = (
@@ -102,9 +102,11 @@ def list_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str
             office = add_honorific(office, language, "殿")
         names = build_addressee_block(name, office, person, language)
         # A labelled line, such as "Agent for service: …", starts a note that follows the name.
-        end = next((n for n, (line, _) in enumerate(address) if n and re.search("[:：]", line)), len(address))
-        note = [(line.replace(*_AGENT_LABELS), False) for line, _ in address[end:]]
-        lines = [*address[:end], *((line, not n) for n, line in enumerate(names)), *note]
+        note_start = next(
+            (i for i, (line, _) in enumerate(address) if i and re.search("[:：]", line)), len(address)
+        )
+        note = [(line.replace(*_AGENT_LABELS), False) for line, _ in address[note_start:]]
+        lines = [*address[:note_start], *((line, not i) for i, line in enumerate(names)), *note]
     else:
         lines = [line for line in ((person, False), (office, False), (name, True), *address) if line[0]]
     if recipients := addressee.get("recipients"):
@@ -120,36 +122,36 @@ def _build_date_line(letter: LayoutContext, language: str) -> DrawingBlock:
         reference = f"Reference: {reference}" if letter.is_statement else f"Our reference: {reference}"
     style = get_serif_family(language)
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        with sheet.marked(sheet.tags.root.add("P", language=language)):
-            sheet.draw_text(x, top - 10, day, SIZE, style=style)
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        with canvas.marked(canvas.tags.root.add("P", language=language)):
+            canvas.draw_text(x, top - 10, day, SIZE, style=style)
         if reference:
-            with sheet.marked(sheet.tags.root.add("P", language=language)):
-                sheet.draw_text(x + WIDTH, top - 10, reference, SIZE, style=style, align="right")
+            with canvas.marked(canvas.tags.root.add("P", language=language)):
+                canvas.draw_text(x + WIDTH, top - 10, reference, SIZE, style=style, align="right")
 
     return DrawingBlock(14.0, paint, after=12)
 
 
 def _build_japanese_head(letter: LayoutContext) -> DrawingBlock:
-    """Build the logo on the left, and the reference above the date on the right. Equals show no logo."""
+    """Build the logo on the left (not in a joint letter), and the reference above the date on the right."""
     association = letter.record["association"]
     logo = None if letter.joint_issuers else association.get("logo")
-    wide, high = template.fit_image_size(logo, *_LOGO) if logo else (0.0, 0.0)
+    width, height = template.fit_image_size(logo, *_LOGO_BOX) if logo else (0.0, 0.0)
     day, era = format_date(letter, letter.day, "ja"), format_reiwa_date(letter.day).partition("年")[0]
     lines = [line for line in (letter.reference, day.replace("年", f"年（{era}年）") if era else day) if line]
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
         if logo:
             name = letter.get_localized(association["names"], "ja")
-            sheet.draw_figure(
-                letter.get_image(logo), (x, top - high, wide, high), language="ja", alternative=name
+            canvas.draw_figure(
+                letter.get_image(logo), (x, top - height, width, height), language="ja", alternative=name
             )
-        with sheet.marked(sheet.tags.root.add("P", language="ja")):
+        with canvas.marked(canvas.tags.root.add("P", language="ja")):
             for number, line in enumerate(lines):
                 y = top - 11 - 16 * number
-                sheet.draw_text(x + WIDTH, y, line, SIZE, style=get_serif_family("ja"), align="right")
+                canvas.draw_text(x + WIDTH, y, line, SIZE, style=get_serif_family("ja"), align="right")
 
-    return DrawingBlock(max(high, 32.0), paint, after=16)
+    return DrawingBlock(max(height, 32.0), paint, after=16)
 
 
 def _list_sender_lines(letter: LayoutContext) -> Sequence[tuple[str, float, bool]]:
@@ -171,18 +173,18 @@ def _build_japanese_sender(letter: LayoutContext) -> DrawingBlock:
         for text, size, is_bold in _list_sender_lines(letter)
         for line in wrap_to_width(text, get_serif_family("ja", bold=is_bold), size, _SENDER_WIDTH)
     ]
-    beside = SEAL_SIZE + 8 if letter.record["association"].get("stamp") else 0.0
-    left = WIDTH - beside - max(style.width(line) * size / 1000 for line, size, style in lines)
+    seal_space = SEAL_SIZE + 8 if letter.record["association"].get("stamp") else 0.0
+    left = WIDTH - seal_space - max(style.width(line) * size / 1000 for line, size, style in lines)
     text_height = sum(size * 1.55 for _, size, _ in lines)
-    height = max(text_height, SEAL_SIZE if beside else 0.0)
+    height = max(text_height, SEAL_SIZE if seal_space else 0.0)
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
         y = top - height + text_height
-        with sheet.marked(sheet.tags.root.add("P", language="ja")):
+        with canvas.marked(canvas.tags.root.add("P", language="ja")):
             for line, size, style in lines:
                 y -= size * 1.55
-                sheet.draw_text(x + left, y + size * 0.4, line, size, style=style)
-        draw_seal(sheet, letter, "ja", x + WIDTH - SEAL_SIZE, top - height + SEAL_SIZE)
+                canvas.draw_text(x + left, y + size * 0.4, line, size, style=style)
+        draw_seal(canvas, letter, "ja", x + WIDTH - SEAL_SIZE, top - height + SEAL_SIZE)
 
     return DrawingBlock(height, paint, after=24, text=max((line for line, _, _ in lines), key=len))
 
@@ -218,14 +220,14 @@ def _balance_title(title: str, size: float) -> float:
     """Return the side margin at which a centred title breaks best: evenly, and after a particle or mark."""
     style = get_serif_family("ja", bold=True)
     count = len(wrap_to_width(title, style, size, WIDTH))
-    choices = []
+    candidates = []
     for margin in range(0, int(WIDTH / 3), int(size / 2)):
         lines = wrap_to_width(title, style, size, WIDTH - 2 * margin)
         if len(lines) == count:
-            choices.append(
+            candidates.append(
                 (sum(line.endswith((*"のにをとはがび、」）", "する", "ける")) for line in lines[:-1]), margin)
             )
-    return float(max(choices)[1]) if count > 1 else 0.0
+    return float(max(candidates)[1]) if count > 1 else 0.0
 
 
 def _list_names(letter: LayoutContext, language: str) -> list[str]:
@@ -249,11 +251,13 @@ def _layout_joint_letterhead(letter: LayoutContext, language: str) -> Iterator[F
     names = _list_names(letter, language)
     if any(member.get("logo") for member in letter.joint_issuers):
         issuers = [letter.record["association"], *letter.joint_issuers]
-        marks = [
+        entries = [
             {"names": {language: name}, "logo": issuer.get("logo")}
             for name, issuer in zip(names, issuers, strict=True)
         ]
-        yield from list_rows(letter, marks, language, "logos", 4 if len(marks) == 4 else min(len(marks), 3))
+        yield from list_rows(
+            letter, entries, language, "logos", 4 if len(entries) == 4 else min(len(entries), 3)
+        )
     else:
         text, bold = (
             ("\n" if len(names) <= _MAX_STACKED else "  ·  ").join(names),
@@ -263,7 +267,7 @@ def _layout_joint_letterhead(letter: LayoutContext, language: str) -> Iterator[F
     details = ", ".join([f"c/o {names[0]}", *_list_address_lines(letter, language)])
     yield build_small_text(details, language, size=8, colour=GREY, align="centre", before=2, after=6)
     yield DrawingBlock(
-        0.0, lambda sheet, x, top: sheet.rule(x, top, x + WIDTH, weight=1.2, colour=INK), after=24
+        0.0, lambda canvas, x, top: canvas.rule(x, top, x + WIDTH, weight=1.2, colour=INK), after=24
     )
 
 

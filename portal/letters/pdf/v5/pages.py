@@ -11,7 +11,7 @@ from portal.letters.pdf.v5.conventions import format_date
 from portal.lib.pdf.canvas import GREY, HAIRLINE_GREY, PdfCanvas, get_sans_family
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak, PlacedBlock
 
-_SIZE = 8.5
+_FONT_SIZE = 8.5
 
 
 @dataclass
@@ -39,13 +39,13 @@ class RunningHeads(PageDecorator):
         self._pages: list[tuple[str, bool]] = []  # The signed text's language or "", and whether it starts.
         language = ""
         for page in pages:
-            marks = [item.block.language for item in page if isinstance(item.block, _Boundary)]
-            starts = bool(marks and marks[0])
-            self._pages.append((marks[0] if starts else language, starts))
-            language = marks[-1] if marks else language
+            boundaries = [item.block.language for item in page if isinstance(item.block, _Boundary)]
+            is_first = bool(boundaries and boundaries[0])
+            self._pages.append((boundaries[0] if is_first else language, is_first))
+            language = boundaries[-1] if boundaries else language
 
     def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
-        letter, frame, (_, high) = self._letter, self._letter.frame, self._letter.size
+        letter, frame, (_, height) = self._letter, self._letter.frame, self._letter.size
         text_language, is_first = self._pages[page - 1]
         language = text_language or letter.main_language
         style, is_labelled = get_sans_family(language), letter.shows_labels(language)
@@ -54,8 +54,8 @@ class RunningHeads(PageDecorator):
 
         def write(y: float, left: str, right: str) -> None:
             if left:
-                sheet.draw_text(frame.left, y, left, _SIZE, style=style, colour=GREY)
-            sheet.draw_text(frame.right, y, right, _SIZE, style=style, align="right", colour=GREY)
+                sheet.draw_text(frame.left, y, left, _FONT_SIZE, style=style, colour=GREY)
+            sheet.draw_text(frame.right, y, right, _FONT_SIZE, style=style, align="right", colour=GREY)
 
         with sheet.artifact("Pagination"):
             if not is_first:
@@ -65,9 +65,11 @@ class RunningHeads(PageDecorator):
                     else letter.get_localized(letter.record["association"]["names"], language)
                 )
                 day = letter.get_local_date(language) or format_date(letter, letter.day, language)
-                write(high - 52, truncate_line(f"{letter.reference}   {name}".strip(), 340, _SIZE), day)
+                write(
+                    height - 52, truncate_line(f"{letter.reference}   {name}".strip(), 340, _FONT_SIZE), day
+                )
             edition = letter.get_edition_name([language]) if text_language else letter.edition
             number = label("page", language, page=page, pages=pages) if is_labelled else f"{page} / {pages}"
             write(42, edition if is_labelled or not is_first else "", number)
         if not is_first:
-            sheet.rule(frame.left, high - 58, frame.right, weight=0.4, colour=HAIRLINE_GREY)
+            sheet.rule(frame.left, height - 58, frame.right, weight=0.4, colour=HAIRLINE_GREY)

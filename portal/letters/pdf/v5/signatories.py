@@ -1,4 +1,4 @@
-"""Lay out the members and supporters, below its signature: by name, with signers or with logos."""
+"""Lay out the members and supporters below the signature: by name, with signers or with logos."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from portal.members.names import get_letter_names
 
 _Signatory = Mapping[str, Any]
 
-_WORDS: Final[Mapping[str, Mapping[str, str]]] = {
+_LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "heading": {"en": "Joined by {who}", "ja": "賛同会員（{who}）"},
     "following": {"en": "the following {members}", "ja": "以下の{members}"},
     "above": {
@@ -100,10 +100,10 @@ _MAX_REPEATED: Final = 60
 """A longer list is printed only after the text in the first language."""
 _MAX_UNSPLIT_HEIGHT: Final = 200.0
 """From layout 6, a list no taller than this, in points, is not split across pages."""
-_MAX_SPACIOUS: Final = 60
+_COMPACT_THRESHOLD: Final = 60
 """A longer list of supporters' names is set in smaller type, in three columns if that is shorter."""
 _NUMBER_WIDTH: Final = 22.0
-_SIZES: Final = {"names": 9.5, "signers": 9.5, "logos": 8.5, "compact": 7.5}
+_FONT_SIZES: Final = {"names": 9.5, "signers": 9.5, "logos": 8.5, "compact": 7.5}
 _GUTTER: Final = 12.0
 _LOGO_BOX: Final = (112.0, 40.0)
 _LOGO_AREA: Final = 2_400.0
@@ -168,8 +168,8 @@ class _RowsBlock(FlowBlock):
             top -= row.height
 
 
-def _word(key: str, text_language: str, /, count: int = 0, **values: object) -> str:
-    texts = _WORDS[f"{key}_one" if count == 1 else key]
+def _label(key: str, text_language: str, /, count: int = 0, **values: object) -> str:
+    texts = _LABELS[f"{key}_one" if count == 1 else key]
     is_spelled_out = text_language != "ja" and count < len(_SMALL_NUMBERS)
     number = _SMALL_NUMBERS[count] if is_spelled_out else format_count(count)
     return texts.get(text_language, texts["en"]).format(n=number, **values)
@@ -179,7 +179,7 @@ def layout_signatories(letter: LayoutContext, language: str) -> Iterator[FlowBlo
     """Yield the lists that follow the signature: the members, then the supporters."""
     has_supporters = bool(count_supporters(letter.record))
     if not letter.record["signatories"]["total"] and not has_supporters:
-        yield build_paragraph(_word("placeholder", language), language, colour=GREY, before=18)
+        yield build_paragraph(_label("placeholder", language), language, colour=GREY, before=18)
         return
     yield from _layout_members(letter, language)
     if has_supporters:
@@ -187,25 +187,27 @@ def layout_signatories(letter: LayoutContext, language: str) -> Iterator[FlowBlo
 
 
 def _layout_supporters(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
-    named, name = list_supporters(letter.record), _word("supporters", language)
+    named, name = list_supporters(letter.record), _label("supporters", language)
     is_listed = language == letter.main_language or len(named) <= _MAX_REPEATED
     count = _format_count(letter, language, len(named), count_supporters(letter.record), is_listed=is_listed)
-    title, has_list = _word("bracketed", language, text=name, note=count), is_listed and bool(named)
+    title, has_list = _label("bracketed", language, text=name, note=count), is_listed and bool(named)
     yield build_heading(title, language, level=2, before=20, after=6, keep=has_list, bookmark=title, depth=1)
     for style, group in _group_supporters(letter, named) if has_list else ():
-        widths = {"logos": [3], "compact": [2, 3]}.get(style, [min(len(group), 2)])
-        options = (list_rows(letter, group, language, style, across) for across in widths)
-        yield _build_list(min(options, key=lambda rows: sum(row.height for row in rows)), name, language)
+        column_counts = {"logos": [3], "compact": [2, 3]}.get(style, [min(len(group), 2)])
+        layouts = (list_rows(letter, group, language, style, across) for across in column_counts)
+        yield _build_list(min(layouts, key=lambda rows: sum(row.height for row in rows)), name, language)
 
 
 def _group_supporters(letter: LayoutContext, named: list[_Signatory]) -> list[tuple[str, list[_Signatory]]]:
     """Return each style with its supporters. In a long list, those without a logo follow the logos."""
     style = _get_style(letter, named)
-    if len(named) <= _MAX_SPACIOUS or style == "signers":
+    if len(named) <= _COMPACT_THRESHOLD or style == "signers":
         return [(style, named)]
-    logos = [supporter for supporter in named if supporter.get("logo")]
-    rest = _renumber((supporter for supporter in named if not supporter.get("logo")), len(logos) + 1)
-    return [(style, group) for style, group in (("logos", logos), ("compact", rest)) if group]
+    with_logo = [supporter for supporter in named if supporter.get("logo")]
+    without_logo = _renumber(
+        (supporter for supporter in named if not supporter.get("logo")), len(with_logo) + 1
+    )
+    return [(style, group) for style, group in (("logos", with_logo), ("compact", without_logo)) if group]
 
 
 def _layout_members(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
@@ -218,7 +220,7 @@ def _layout_members(letter: LayoutContext, language: str) -> Iterator[FlowBlock]
         title = _format_heading(letter, language, is_listed=is_listed)
     else:
         count = _format_count(letter, language, len(named), total, is_listed=is_listed)
-        title = _word("bracketed", language, text=_get_list_name(letter, language), note=count)
+        title = _label("bracketed", language, text=_get_list_name(letter, language), note=count)
     has_list = is_listed and bool(named)
     yield build_heading(title, language, level=2, before=20, after=6, keep=has_list, bookmark=title, depth=1)
     if not has_list:
@@ -245,15 +247,15 @@ def _renumber(signatories: Iterable[_Signatory], start: int) -> list[_Signatory]
 
 
 def _get_list_name(letter: LayoutContext, language: str) -> str:
-    return _word("other_signatories" if letter.joint_issuers else "signatories", language)
+    return _label("other_signatories" if letter.joint_issuers else "signatories", language)
 
 
 def _format_count(letter: LayoutContext, language: str, named: int, total: int, *, is_listed: bool) -> str:
     """Return the count in a heading from layout 6: "10, including 1 not named here"."""
     key = "all_named" if named == total else "some_named" if named else "none_named"
-    count = _word(key, language, total=format_count(total), unnamed=format_count(total - named))
+    count = _label(key, language, total=format_count(total), unnamed=format_count(total - named))
     if not is_listed:
-        count = _word(
+        count = _label(
             "elsewhere", language, counted=count, language=get_language_name(letter.main_language, language)
         )
     return count
@@ -264,25 +266,25 @@ def _format_heading(letter: LayoutContext, language: str, *, is_listed: bool) ->
     named = letter.record["signatories"]["named"]
     unnamed = letter.record["signatories"]["total"] - len(named)
     if not named:
-        return _word("heading", language, who=_word("unnamed", language, unnamed))
+        return _label("heading", language, who=_label("unnamed", language, unnamed))
     kinds = {signatory.get("kind", "company") for signatory in named}
     organisation = "organization" if is_american(letter) else "organisation"
-    members = _word(
+    members = _label(
         "mixed" if len(kinds) > 1 else min(kinds), language, len(named), organisation=organisation
     )
-    first = get_language_name(letter.main_language, language)
-    who = _word("following" if is_listed else "above", language, members=members, language=first)
-    return _word("heading", language, who=_word("others", language, unnamed, named=who) if unnamed else who)
+    language_name = get_language_name(letter.main_language, language)
+    who = _label("following" if is_listed else "above", language, members=members, language=language_name)
+    return _label("heading", language, who=_label("others", language, unnamed, named=who) if unnamed else who)
 
 
 def _list_notes(letter: LayoutContext, language: str) -> Iterator[str]:
     named = _list_named(letter)
     if any(signatory.get("recorded") for signatory in named):
-        yield _word("recorded", language)
+        yield _label("recorded", language)
     rule = letter.record["order"]["rule"]
     # Without Japanese names, a note on the syllabary would only puzzle the reader.
     if len(named) > 1 and (rule == "alphabetical" or any("ja" in member["names"] for member in named)):
-        yield _word(f"order_{rule}", language, order=_word("syllabary", language))
+        yield _label(f"order_{rule}", language, order=_label("syllabary", language))
 
 
 def _get_style(letter: LayoutContext, named: Iterable[_Signatory]) -> str:
@@ -299,7 +301,7 @@ def _layout_groups(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
             title = (
                 letter.get_localized(categories[category], language)
                 if category
-                else _word("no_category", language)
+                else _label("no_category", language)
             )
             yield build_heading(title[:1].upper() + title[1:], language, level=3, size=9.5, colour=INK)
         rows = list_rows(letter, group, language, style, across)
@@ -309,7 +311,7 @@ def _layout_groups(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
 
 
 def _build_list(rows: Sequence[DrawingBlock], name: str, language: str) -> _RowsBlock:
-    continued = _word("bracketed", language, text=name, note=_word("continued", language))
+    continued = _label("bracketed", language, text=name, note=_label("continued", language))
     return _RowsBlock(rows, _Line(continued, language, 11, bold=True))
 
 
@@ -321,7 +323,7 @@ def list_rows(
     items, rows = LazyNode("L"), []
     for start in range(0, len(cells), across):
         row = _build_row(letter, cells[start : start + across], language, style, across, items)
-        # Neither the first nor the last row stands alone on a page.
+        # Neither the first nor the last row is left alone on a page.
         row.keep = start + across < len(cells) and (not start or start + 2 * across >= len(cells))
         rows.append(row)
     return rows
@@ -330,7 +332,7 @@ def list_rows(
 def add_location(letter: LayoutContext, signatory: _Signatory, name: str, language: str) -> str:
     """Return *name* followed by the signatory's location in brackets, if the record has one."""
     location = letter.get_localized(signatory.get("location"), language)
-    return _word("bracketed", language, text=name, note=location) if location else name
+    return _label("bracketed", language, text=name, note=location) if location else name
 
 
 def get_signer_name(signer: Mapping[str, Any], language: str) -> str:
@@ -341,23 +343,23 @@ def get_signer_name(signer: Mapping[str, Any], language: str) -> str:
 def _build_cell(
     letter: LayoutContext, signatory: _Signatory, language: str, style: str, width: float
 ) -> _Cell:
-    (name, name_language), *others = get_letter_names(signatory, language)
-    available = width - _GUTTER - (0 if style == "logos" else _NUMBER_WIDTH)
+    (name, name_language), *other_names = get_letter_names(signatory, language)
+    max_width = width - _GUTTER - (0 if style == "logos" else _NUMBER_WIDTH)
 
     def wrap(text: str, tag: str, size: float, *, bold: bool = False, colour: Colour = BLACK) -> list[_Line]:
-        lines = wrap_to_width(text, get_serif_family(tag, bold=bold), size, available)
+        lines = wrap_to_width(text, get_serif_family(tag, bold=bold), size, max_width)
         return [_Line(line, tag, size, bold, colour) for line in lines]
 
-    marked = add_location(letter, signatory, name, language) + (" *" if signatory.get("recorded") else "")
-    size = _SIZES[style]
-    lines, wordmark = wrap(marked, name_language, size, bold=style == "signers"), []
+    caption = add_location(letter, signatory, name, language) + (" *" if signatory.get("recorded") else "")
+    size = _FONT_SIZES[style]
+    lines, wordmark = wrap(caption, name_language, size, bold=style == "signers"), []
     if style == "logos" and not signatory.get("logo"):
-        lines, wordmark = [], wrap(marked, name_language, 10, bold=True, colour=INK)
-    lines += [line for text, tag in others for line in wrap(text, tag, size - 1, colour=GREY)]
+        lines, wordmark = [], wrap(caption, name_language, 10, bold=True, colour=INK)
+    lines += [line for text, tag in other_names for line in wrap(text, tag, size - 1, colour=GREY)]
     if style == "signers" and (signer := signatory.get("signer")):
         title = letter.get_localized(signer["title"], language)
         person = format_person_name(letter, get_signer_name(signer, language), language)
-        person = _word("signer", language, name=person, title=title) if title else person
+        person = _label("signer", language, name=person, title=title) if title else person
         day = format_date(letter, date.fromisoformat(signer["date"]), language)
         lines += [*wrap(person, language, 9), *wrap(day, language, 8.5, colour=GREY)]
     return _Cell(signatory, name, lines, wordmark)
@@ -372,50 +374,52 @@ def _build_row(
 ) -> DrawingBlock:
     has_logos, width = style == "logos", WIDTH / across
     pad = {"names": 2.0, "signers": 5.0, "logos": 7.0, "compact": 0.8}[style]
-    box = max(_LOGO_BOX[1], *(_measure(cell.wordmark) for cell in cells)) if has_logos else 0.0
-    above = box + _LOGO_GAP if has_logos else 0.0
-    height = above + max(_measure(cell.lines) for cell in cells) + 2 * pad
+    box_height = max(_LOGO_BOX[1], *(_measure(cell.wordmark) for cell in cells)) if has_logos else 0.0
+    logo_space = box_height + _LOGO_GAP if has_logos else 0.0
+    height = logo_space + max(_measure(cell.lines) for cell in cells) + 2 * pad
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
         for column, cell in enumerate(cells):
-            left, item = x + column * width, items(sheet).add("LI")
+            left, item = x + column * width, items(canvas).add("LI")
             if style == "signers":
-                sheet.rule(left, top, left + width - _GUTTER, weight=0.4, colour=HAIRLINE_GREY)
+                canvas.rule(left, top, left + width - _GUTTER, weight=0.4, colour=HAIRLINE_GREY)
             if not has_logos:
-                number = _Line(f"{cell.signatory['position']}", "en", _SIZES[style], colour=GREY)
-                with sheet.marked(item.add("Lbl")):
-                    _draw_lines(sheet, [number], left + _NUMBER_WIDTH - 6, top - pad, "right")
+                number = _Line(f"{cell.signatory['position']}", "en", _FONT_SIZES[style], colour=GREY)
+                with canvas.marked(item.add("Lbl")):
+                    _draw_lines(canvas, [number], left + _NUMBER_WIDTH - 6, top - pad, "right")
             body = item.add("LBody")
             anchor, align = (left + width / 2, "centre") if has_logos else (left + _NUMBER_WIDTH, "left")
             if has_logos and (logo := cell.signatory.get("logo")):
-                wide, high = _fit_logo(logo)
-                alternative = _word("logo", language, name=cell.name)
-                with sheet.marked(body.add("Figure", language=language, alternative=alternative)):
-                    bottom = top - pad - (box + high) / 2
-                    sheet.draw_image(anchor - wide / 2, bottom, wide, high, letter.get_image(logo))
+                logo_width, logo_height = _fit_logo(logo)
+                alt_text = _label("logo", language, name=cell.name)
+                with canvas.marked(body.add("Figure", language=language, alternative=alt_text)):
+                    bottom = top - pad - (box_height + logo_height) / 2
+                    canvas.draw_image(
+                        anchor - logo_width / 2, bottom, logo_width, logo_height, letter.get_image(logo)
+                    )
             for lines, upper in (
-                (cell.wordmark, top - pad - (box - _measure(cell.wordmark)) / 2),
-                (cell.lines, top - pad - above),
+                (cell.wordmark, top - pad - (box_height - _measure(cell.wordmark)) / 2),
+                (cell.lines, top - pad - logo_space),
             ):
                 y = upper
-                for tag, same in groupby(lines, lambda line: line.language):
-                    with sheet.marked(body.add("P", language=tag)):
-                        y = _draw_lines(sheet, [*same], anchor, y, align)
+                for tag, run in groupby(lines, lambda line: line.language):
+                    with canvas.marked(body.add("P", language=tag)):
+                        y = _draw_lines(canvas, [*run], anchor, y, align)
 
     return DrawingBlock(height, paint, text=max((cell.name for cell in cells), key=len))
 
 
 def _fit_logo(logo: Mapping[str, Any]) -> tuple[float, float]:
-    wide, high = fit_image_size(logo, *_LOGO_BOX)
-    scale = min(1.0, sqrt(_LOGO_AREA / (wide * high)))
-    return wide * scale, high * scale
+    width, height = fit_image_size(logo, *_LOGO_BOX)
+    scale = min(1.0, sqrt(_LOGO_AREA / (width * height)))
+    return width * scale, height * scale
 
 
-def _draw_lines(sheet: PdfCanvas, lines: Sequence[_Line], x: float, top: float, align: str) -> float:
+def _draw_lines(canvas: PdfCanvas, lines: Sequence[_Line], x: float, top: float, align: str) -> float:
     """Draw *lines* below *top* and return their lower edge."""
     for line in lines:
         family = get_serif_family(line.language, bold=line.bold)
-        sheet.draw_text(
+        canvas.draw_text(
             x, top - line.size, line.text, line.size, style=family, align=align, colour=line.colour
         )
         top -= line.height

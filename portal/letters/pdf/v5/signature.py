@@ -21,9 +21,9 @@ Officer = Mapping[str, Any]
 
 SEAL_SIZE: Final = 62.0
 """Side of the association's seal in points: 22 mm, the size of a physical one."""
-_COLUMN: Final = 176.0
+_COLUMN_WIDTH: Final = 176.0
 _GUTTER: Final = 18.0
-_SPACE: Final = 44.0
+_SIGNING_HEIGHT: Final = 44.0
 """Height of the space for a signature, above its line."""
 _LEADING: Final = 14.5
 _TYPED_SIZE: Final = 21.0
@@ -47,12 +47,12 @@ def _get_seal(letter: LayoutContext) -> Mapping[str, Any] | None:
 def draw_seal(sheet: PdfCanvas, letter: LayoutContext, language: str, x: float, top: float) -> None:
     """Draw the association's seal, if there is one, in the square to the right of *x* and below *top*."""
     if seal := _get_seal(letter):
-        wide, high = fit_image_size(seal, SEAL_SIZE, SEAL_SIZE)
+        width, height = fit_image_size(seal, SEAL_SIZE, SEAL_SIZE)
         name = letter.get_localized(letter.record["association"]["names"], language)
         alternative = label("stamp", language, association=name)
         sheet.draw_figure(
             letter.get_image(seal),
-            (x, top - (SEAL_SIZE + high) / 2, wide, high),
+            (x, top - (SEAL_SIZE + height) / 2, width, height),
             language=language,
             alternative=alternative,
         )
@@ -76,7 +76,7 @@ def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[Flo
     if not rows and has_seal and _get_seal(letter):
         rows = [()]
     columns = 2 if len(officers) > 1 else 1
-    left = WIDTH + _GUTTER - columns * (_COLUMN + _GUTTER) if language == "ja" else 0.0
+    left = WIDTH + _GUTTER - columns * (_COLUMN_WIDTH + _GUTTER) if language == "ja" else 0.0
     if not letter.joint_issuers:
         yield build_paragraph(
             _label("behalf", language, name) if letter.shows_labels(language) else name,
@@ -109,34 +109,34 @@ def _build_row(
     style, bold = get_serif_family(language), get_serif_family(language, bold=True)
     captions = [_list_caption_lines(letter, language, officer) for officer in officers]
     headings = [
-        wrap_to_width(officer["organisation"], bold, SIZE, _COLUMN) if "organisation" in officer else []
+        wrap_to_width(officer["organisation"], bold, SIZE, _COLUMN_WIDTH) if "organisation" in officer else []
         for officer in officers
     ]
-    above = _LEADING * max(map(len, headings), default=0)
+    heading_height = _LEADING * max(map(len, headings), default=0)
     # A draft leaves room for the date, so that its pages break where the letter's will.
-    lines = max(map(len, captions), default=0) + bool(letter.draft)
-    height = above + max(_SPACE + _LEADING * lines, SEAL_SIZE) + 4
+    line_count = max(map(len, captions), default=0) + bool(letter.draft)
+    height = heading_height + max(_SIGNING_HEIGHT + _LEADING * line_count, SEAL_SIZE) + 4
 
-    def write(sheet: PdfCanvas, texts: Sequence[str], x: float, top: float, family: FontFamily) -> None:
+    def write(canvas: PdfCanvas, texts: Sequence[str], x: float, top: float, family: FontFamily) -> None:
         if texts:
-            with sheet.marked(sheet.tags.root.add("P", language=language)):
+            with canvas.marked(canvas.tags.root.add("P", language=language)):
                 for number, line in enumerate(texts, 1):
-                    sheet.draw_text(x, top - _LEADING * number, line, SIZE, style=family)
+                    canvas.draw_text(x, top - _LEADING * number, line, SIZE, style=family)
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        x, y = x + left, top - above - _SPACE
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        x, y = x + left, top - heading_height - _SIGNING_HEIGHT
         for officer, heading, caption in zip(officers, headings, captions, strict=True):
-            write(sheet, heading, x, top + 2, bold)
+            write(canvas, heading, x, top + 2, bold)
             if not letter.draft:
-                _draw_signature(sheet, letter, language, officer, (x, y))
-            sheet.rule(x, y, x + _COLUMN, weight=0.5, colour=GREY)
-            write(sheet, caption, x, y, style)
-            x += _COLUMN + _GUTTER
+                _draw_signature(canvas, letter, language, officer, (x, y))
+            canvas.rule(x, y, x + _COLUMN_WIDTH, weight=0.5, colour=GREY)
+            write(canvas, caption, x, y, style)
+            x += _COLUMN_WIDTH + _GUTTER
         if has_seal:
-            draw_seal(sheet, letter, language, x, top - 4)
+            draw_seal(canvas, letter, language, x, top - 4)
 
     longest = max((line for texts in (*captions, *headings) for line in texts), key=len, default="")
-    return DrawingBlock(height, paint, before=8.0 if above else 0.0, after=6, text=longest)
+    return DrawingBlock(height, paint, before=8.0 if heading_height else 0.0, after=6, text=longest)
 
 
 def _list_caption_lines(letter: LayoutContext, language: str, officer: Officer) -> list[str]:
@@ -146,37 +146,37 @@ def _list_caption_lines(letter: LayoutContext, language: str, officer: Officer) 
     style, texts = get_serif_family(language), [name, title]
     if language == "ja":
         line = "\u3000".join(filter(None, (title, name)))
-        texts = [line] if style.width(line) * SIZE / 1000 <= _COLUMN else [title, name]
+        texts = [line] if style.width(line) * SIZE / 1000 <= _COLUMN_WIDTH else [title, name]
     if not letter.draft and officer.keys() & {"at", "date"}:
         day = (
             to_local_time(letter, officer["at"]).date()
             if "at" in officer
             else date.fromisoformat(officer["date"])
         )
-        local = letter.get_local_date(language) if day == letter.day else None
-        texts.append(local or format_date(letter, day, language))
-    return [line for text in texts if text for line in wrap_to_width(text, style, SIZE, _COLUMN)]
+        local_date = letter.get_local_date(language) if day == letter.day else None
+        texts.append(local_date or format_date(letter, day, language))
+    return [line for text in texts if text for line in wrap_to_width(text, style, SIZE, _COLUMN_WIDTH)]
 
 
 def _draw_signature(
-    sheet: PdfCanvas, letter: LayoutContext, language: str, officer: Officer, origin: tuple[float, float]
+    canvas: PdfCanvas, letter: LayoutContext, language: str, officer: Officer, origin: tuple[float, float]
 ) -> None:
-    """Draw the officer's image or typed signature above *origin*. Without either, none is made up."""
+    """Draw the officer's image or typed signature above *origin*. Without either, print a note."""
     x, y = origin
     if image := officer.get("signature"):
-        wide, high = fit_image_size(image, _COLUMN - 8, _SPACE - 4)
+        width, height = fit_image_size(image, _COLUMN_WIDTH - 8, _SIGNING_HEIGHT - 4)
         alternative = _label("signature", language, letter.get_localized(officer["names"], language))
-        sheet.draw_figure(
-            letter.get_image(image), (x + 4, y + 2, wide, high), language=language, alternative=alternative
+        canvas.draw_figure(
+            letter.get_image(image), (x + 4, y + 2, width, height), language=language, alternative=alternative
         )
-    elif typed := officer.get("typed"):
+    elif typed_name := officer.get("typed"):
         style = get_emphasis_family(language)
-        size = round(min(_TYPED_SIZE, (_COLUMN - 8) * 1000 / max(style.width(typed), 1)), 1)
-        with sheet.marked(sheet.tags.root.add("P", language=language)):
-            sheet.draw_text(x + 4, y + 8, typed, size, style=style, colour=INK)
+        size = round(min(_TYPED_SIZE, (_COLUMN_WIDTH - 8) * 1000 / max(style.width(typed_name), 1)), 1)
+        with canvas.marked(canvas.tags.root.add("P", language=language)):
+            canvas.draw_text(x + 4, y + 8, typed_name, size, style=style, colour=INK)
     elif letter.shows_labels(language):
-        with sheet.marked(sheet.tags.root.add("P", language=language)):
-            sheet.draw_text(
+        with canvas.marked(canvas.tags.root.add("P", language=language)):
+            canvas.draw_text(
                 x,
                 y + 7,
                 _label("recorded" if officer.get("recorded") else "electronic", language),

@@ -39,7 +39,7 @@ _BEFORE_NUMBER: Final = re.compile(
     r"(?<![A-Za-z])(?:(?:[A-Z][a-z]{1,12}\.?|sections?|paragraphs?) (?=\d)|Annex (?=[A-Z]\b))|§ "
 )
 """A word that stays on the line of the number after it: Exhibit 1, section 16, Annex A."""
-_FIGURE: Final = re.compile(r"[-+−–(]?[$€£¥]?[\d.,\s]*[%)]?")
+_NUMERIC_CELL: Final = re.compile(r"[-+−–(]?[$€£¥]?[\d.,\s]*[%)]?")
 
 
 class TextLayout:
@@ -101,7 +101,7 @@ class TextLayout:
         return f"\u3000{text}" if is_prose else text
 
     def layout_link_addresses(self) -> Iterator[FlowBlock]:
-        """Yield the address of each link so far that does not show it, for readers of a printed copy."""
+        """Yield the URL of each link so far whose text does not show it, for readers of a printed copy."""
         hidden = [(text, url) for url, text in self._links.items() if text.rstrip("/") not in url]
         for number, (text, url) in enumerate(hidden):
             line = f"{' '.join(text.split())}: {url}"
@@ -149,8 +149,10 @@ class TextLayout:
             space = 6.0 if text == "記" else 0.0
             return self._build(text, align=_JAPANESE_ALIGNMENT[text], before=space, keep=text == "記")
         # A salutation stays with the text, and an introduction with its list.
-        leads = block.kind is BlockKind.salutation or (following is not None and following.kind == "list")
-        options: dict[str, Any] = {"keep": leads and len(text) < 600, "indent": self._margin}
+        is_lead_in = block.kind is BlockKind.salutation or (
+            following is not None and following.kind == "list"
+        )
+        options: dict[str, Any] = {"keep": is_lead_in and len(text) < 600, "indent": self._margin}
         if number:
             options |= {"label": number, "label_indent": SIZE if is_japanese else 0.0}
         elif block.kind is BlockKind.salutation:
@@ -182,19 +184,19 @@ class TextLayout:
                 after=2.0 if block.deadline else 6.5 if is_demands or item is node.items[-1] else 3.5,
             )
             if block.deadline:
-                by = self._format_date(block.deadline)
-                by = label(self.deadline_label, language, date=by) if has_fixed_labels(language) else by
-                yield build_paragraph(by, language, style=style, indent=indent, parent=body)
+                due = self._format_date(block.deadline)
+                due = label(self.deadline_label, language, date=due) if has_fixed_labels(language) else due
+                yield build_paragraph(due, language, style=style, indent=indent, parent=body)
             for nested in item.lists:
                 yield from self._layout_list(nested, body)
 
     def _build_table(self, rows: Sequence[Sequence[Block]]) -> TextTableBlock:
-        """Build a table. A column of figures, other than the first, is aligned to the right."""
+        """Build a table. A column of numbers, other than the first, is aligned to the right."""
         body = [row for row in rows if not row[0].header]
-        figures = {
+        numeric_columns = {
             column
             for column in range(1, len(rows[0]))
-            if body and all(_FIGURE.fullmatch(row[column].text) for row in body)
+            if body and all(_NUMERIC_CELL.fullmatch(row[column].text) for row in body)
         }
         cells = [
             [
@@ -203,7 +205,7 @@ class TextLayout:
                     bold=cell.header,
                     size=_TABLE_SIZE,
                     justify=False,
-                    **({"align": "right"} if cell.column in figures else {}),
+                    **({"align": "right"} if cell.column in numeric_columns else {}),
                 )
                 for cell in row
             ]
@@ -225,15 +227,17 @@ class TextLayout:
             return build_paragraph(plain, self.language, **options)
         spans = [
             span
-            for n, run in enumerate(runs)
-            for span in self._build_spans(run, runs[n - 1] if n else None, bold=bold)
+            for i, run in enumerate(runs)
+            for span in self._build_spans(run, runs[i - 1] if i else None, bold=bold)
         ]
         text = "".join(span.text for span in spans)
-        kind = JustifiedTextBlock if is_justified else RichTextBlock
+        block_class = JustifiedTextBlock if is_justified else RichTextBlock
         unbroken = frozenset(match.end() for match in self.unbroken.finditer(text))
-        return build_paragraph(text, self.language, of=kind, pieces=spans, unbroken=unbroken, **options)
+        return build_paragraph(
+            text, self.language, of=block_class, pieces=spans, unbroken=unbroken, **options
+        )
 
-    def _build_spans(self, run: Run, before: Run | None, *, bold: bool) -> Iterator[TextSpan]:
+    def _build_spans(self, run: Run, previous: Run | None, *, bold: bool) -> Iterator[TextSpan]:
         if run.note is None:
             is_bold = bold or run.bold
             style = (
@@ -244,7 +248,7 @@ class TextLayout:
             yield TextSpan(run.text, style, slanted=run.italic and is_bold, link=run.link)
             return
         latin = get_serif_family("en")  # Superscript digits are full-width in the Japanese font.
-        if before is not None and before.note is not None:
+        if previous is not None and previous.note is not None:
             yield TextSpan(" ", latin)  # Keep notes 1 and 2 from reading as note 12.
         self._notes += 1
         mark = to_superscript(self._notes)

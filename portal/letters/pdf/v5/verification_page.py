@@ -20,7 +20,7 @@ from portal.lib.pdf.canvas import GREY, get_sans_family, get_serif_family
 from portal.lib.pdf.pagination import FlowBlock, PageBreak, TextBlock, paginate_blocks
 from portal.lib.pdf.tables import PdfColumn, PdfRow, PdfTableStyle, TableBlock
 
-_WORDS: Final[Mapping[str, Mapping[str, str]]] = {
+_LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "title": {"en": "Authority and verification", "ja": "送付の権限及び真正性の確認"},
     "statement_title": {"en": "Authority and verification", "ja": "発表の権限及び真正性の確認"},
     "approval": {
@@ -144,22 +144,22 @@ _WORDS: Final[Mapping[str, Mapping[str, str]]] = {
     },
 }
 
-_SIZES: Final = (10.0, 9.5, 9.0, 8.6, 8.2, 7.8)
+_FONT_SIZES: Final = (10.0, 9.5, 9.0, 8.6, 8.2, 7.8)
 """Font sizes to try, largest first, so that the text fits one page on any paper."""
-_BESIDE_CODE: Final = QR_SIZE + 16
+_QR_MARGIN: Final = QR_SIZE + 16
 _LABEL_WIDTH: Final = 148.0
 
 
-def _word(key: str, language: str, /, **values: object) -> str:
-    return _WORDS[key][language].format(**values)
+def _label(key: str, language: str, /, **values: object) -> str:
+    return _LABELS[key][language].format(**values)
 
 
 def _join_sentences(language: str, *keys: str | None, **values: object) -> str:
-    return ("" if language == "ja" else " ").join(_word(key, language, **values) for key in keys if key)
+    return ("" if language == "ja" else " ").join(_label(key, language, **values) for key in keys if key)
 
 
-def _join_languages(letter: LayoutContext, key: str, between: str) -> str:
-    return between.join(_word(key, language) for language in letter.label_languages)
+def _join_languages(letter: LayoutContext, key: str, separator: str) -> str:
+    return separator.join(_label(key, language) for language in letter.label_languages)
 
 
 def _format_time(letter: LayoutContext, at: str, language: str) -> str:
@@ -177,37 +177,40 @@ def layout_verification_page(letter: LayoutContext) -> Iterator[FlowBlock | Page
     if letter.draft:
         yield from _layout_draft_notice(letter, letter.draft)
         return
-    frame, code = replace(letter.frame, first_top=letter.frame.top), build_qr_code(letter)
+    frame, qr_code = replace(letter.frame, first_top=letter.frame.top), build_qr_code(letter)
     is_bilingual = letter.layout >= 6 and len(letter.label_languages) > 1
-    for size in _SIZES[3:] if is_bilingual else _SIZES:  # Two languages need one of the smaller sizes.
-        blocks = list(_layout_page(letter, code, size))
+    for size in _FONT_SIZES[3:] if is_bilingual else _FONT_SIZES:  # Two languages need a smaller size.
+        blocks = list(_layout_page(letter, qr_code, size))
         if len(paginate_blocks(blocks, frame)) == 1:
             break
     else:
-        blocks = list(_layout_page(letter, code, _SIZES[1]))  # Two pages are needed anyway.
+        blocks = list(_layout_page(letter, qr_code, _FONT_SIZES[1]))  # Two pages are needed anyway.
     yield from blocks
 
 
 def _build_title(letter: LayoutContext, key: str) -> TextBlock:
-    first = letter.label_languages[0]
+    language = letter.label_languages[0]
     title = _join_languages(letter, key, "\n")
-    return build_heading(title, first, bookmark=_word(key, first), narrow=_BESIDE_CODE)
+    return build_heading(title, language, bookmark=_label(key, language), narrow=_QR_MARGIN)
 
 
 def _layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlock]:
     yield _build_title(letter, "draft_title")
     for language in letter.label_languages:
-        at, works = _format_time(letter, made_at, language), "draft_works" if letter.has_schedule else None
-        yield build_paragraph(_join_sentences(language, "draft_made", works, at=at), language, size=9.5)
+        at, works_key = (
+            _format_time(letter, made_at, language),
+            "draft_works" if letter.has_schedule else None,
+        )
+        yield build_paragraph(_join_sentences(language, "draft_made", works_key, at=at), language, size=9.5)
         yield build_paragraph(
-            _word("draft_issue", language, document=letter.noun), language, size=9.5, after=14
+            _label("draft_issue", language, document=letter.noun), language, size=9.5, after=14
         )
 
 
-def _layout_page(letter: LayoutContext, code: FlowBlock, size: float) -> Iterator[FlowBlock]:
+def _layout_page(letter: LayoutContext, qr_code: FlowBlock, size: float) -> Iterator[FlowBlock]:
     title = _build_title(letter, "statement_title" if letter.is_statement else "title")
-    yield from (title, code)
-    beside = QR_SIZE + 10 - measure_text_height(title)  # The height that remains beside the QR code.
+    yield from (title, qr_code)
+    qr_overhang = QR_SIZE + 10 - measure_text_height(title)  # The height that remains beside the QR code.
     for language in letter.label_languages:
         for number, (text, indent) in enumerate(_list_paragraphs(letter, language)):
             block = build_paragraph(
@@ -216,15 +219,15 @@ def _layout_page(letter: LayoutContext, code: FlowBlock, size: float) -> Iterato
                 size=size,
                 leading=size * (1.5 if language == "ja" else 1.33),
                 indent=indent,
-                narrow=_BESIDE_CODE if beside > 0 else indent,
+                narrow=_QR_MARGIN if qr_overhang > 0 else indent,
                 before=0 if number else 6,
                 after=size * 0.65,
             )
-            beside -= measure_text_height(block)
+            qr_overhang -= measure_text_height(block)
             yield block
-    yield _build_particulars(letter, before=max(beside, 4.0))
+    yield _build_particulars(letter, before=max(qr_overhang, 4.0))
     if len(languages := letter.label_languages) == 1:  # Two languages leave no space for the note.
-        yield build_paragraph(_word("hashes", languages[0]), languages[0], size=8.5, colour=GREY, after=0)
+        yield build_paragraph(_label("hashes", languages[0]), languages[0], size=8.5, colour=GREY, after=0)
 
 
 def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str, float]]:
@@ -232,15 +235,15 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
     record = letter.record
     seal, mandate = record["seal"], letter.get_localized(record["mandate"].get("text"), language)
     if letter.rehearsal:
-        yield _word("rehearsal", language, document=letter.noun), 0
+        yield _label("rehearsal", language, document=letter.noun), 0
     approval, authority = (
         ("all_approval", "all_mandate") if count_supporters(record) else ("approval", "mandate")
     )
     yield _join_sentences(language, approval, authority if mandate else None, document=letter.noun), 0
     if mandate:
-        yield _word("quoted", language, text=mandate), 16
+        yield _label("quoted", language, text=mandate), 16
     is_self_made = seal.get("self_made")
-    about_seal = (
+    seal_keys = (
         "seal",
         "self_made" if is_self_made else None,
         "time" if seal.get("timestamped") else "no_time",
@@ -249,18 +252,18 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
     association = letter.get_localized(record["association"]["names"], language)
     # A name such as "…, Inc." supplies the sentence's period.
     name = association.removesuffix(".") if language == "en" else association
-    yield _join_sentences(language, *about_seal, association=name, document=letter.noun), 0
-    about_checking = ("check", "check_reader", "check_self_made" if is_self_made else None)
-    yield _join_sentences(language, *about_checking, document=letter.noun), 0
+    yield _join_sentences(language, *seal_keys, association=name, document=letter.noun), 0
+    check_keys = ("check", "check_reader", "check_self_made" if is_self_made else None)
+    yield _join_sentences(language, *check_keys, document=letter.noun), 0
 
 
 def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
-    record, first = letter.record, letter.label_languages[0]
+    record, language = letter.record, letter.label_languages[0]
     seal, log = record["seal"], record["log"]
     fields = [("address", record["verify_url"])]
     for signature in record["countersignatures"]:
-        name = format_person_name(letter, str(letter.get_localized(signature["names"], first)), first)
-        officer = f"{name}   {_format_time(letter, signature['at'], first)}"
+        name = format_person_name(letter, str(letter.get_localized(signature["names"], language)), language)
+        officer = f"{name}   {_format_time(letter, signature['at'], language)}"
         fields.append(("signed", f"{officer}\n{signature['digest']}"))
     fields += [
         ("text_hash", record["revision"]["digest"]),
@@ -271,9 +274,9 @@ def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
         ("certificate", seal.get("subject")),
         ("fingerprint", seal.get("fingerprint")),
     ]
-    family = get_sans_family(first)
+    family = get_sans_family(language)
     table_style = PdfTableStyle(
-        family, get_serif_family(first, bold=True), size=8, leading=10, pad=1.6, gutter=6
+        family, get_serif_family(language, bold=True), size=8, leading=10, pad=1.6, gutter=6
     )
 
     def format_label(key: str) -> str:
