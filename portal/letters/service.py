@@ -103,8 +103,8 @@ def require_predecessors_published(session: Session, row: Issue) -> None:
     reference = build_issue_view(session, row).supplements
     if reference is None:
         return
-    first = queries.get_issue_by_reference(session, reference)
-    if first.published_at is None:
+    original = queries.get_issue_by_reference(session, reference)
+    if original.published_at is None:
         raise Conflict(
             msg(
                 "Publish %(reference)s first, because this supplement contains the text of that letter.",
@@ -112,7 +112,7 @@ def require_predecessors_published(session: Session, row: Issue) -> None:
             )
         )
     for earlier in takewhile(
-        lambda earlier: earlier.id != row.id, queries.list_sealed_supplements(session, first)
+        lambda earlier: earlier.id != row.id, queries.list_sealed_supplements(session, original)
     ):
         if earlier.state is IssueState.sealed:
             raise Conflict(
@@ -172,13 +172,13 @@ def _end_supplements(session: Session, act: Actor, row: Issue) -> list[str]:
 def list_successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...]:
     """Return the references of the campaign's later letters that are in force and can supersede this one."""
     require_permission(act, Permission.letter_withdraw, to_look=True)
-    old = queries.get_issue_row(session, issue_id)
-    later = sa.select(Issue).where(
-        Issue.campaign_id == old.campaign_id,
-        Issue.reserved_at > old.reserved_at,
+    issue = queries.get_issue_row(session, issue_id)
+    query = sa.select(Issue).where(
+        Issue.campaign_id == issue.campaign_id,
+        Issue.reserved_at > issue.reserved_at,
         Issue.state.in_(IN_FORCE_STATES),
     )
-    rows = session.scalars(later.order_by(Issue.reserved_at)).all()
+    rows = session.scalars(query.order_by(Issue.reserved_at)).all()
     # A supplement speaks only for the members that joined through it.
     return tuple(row.reference for row in rows if not build_issue_view(session, row).supplements)
 
@@ -187,21 +187,21 @@ def _transition_issue(
     session: Session,
     act: Actor,
     issue_id: str,
-    new: IssueState,
+    new_state: IssueState,
     reason: str = "",
     successor: str | None = None,
 ) -> Issue:
     issue = db.lock_row(session, Issue, issue_id)
     description = msg("Letter %(reference)s", reference=issue.reference)
-    issue.state = transition(TRANSITIONS, issue.state, new, description)
-    if new == IssueState.published:
+    issue.state = transition(TRANSITIONS, issue.state, new_state, description)
+    if new_state == IssueState.published:
         issue.published_at = act.at
     else:
         issue.ended_at, issue.end_reason, issue.successor = act.at, reason, successor
     log.append(
         session,
         act,
-        f"letters:letter:{new.value}",
+        f"letters:letter:{new_state.value}",
         issue.id,
         {"reference": issue.reference, **({"successor": successor} if successor else {})},
     )
@@ -225,12 +225,14 @@ def list_issue_references(session: Session, act: Actor) -> tuple[IssueReference,
     query = sa.select(Issue.id, Issue.letter_id, Issue.reference, Issue.state)
     query = query.where(Issue.state != IssueState.void)
     if not act.is_staff:
-        own = members.list_represented_ids(session, act)
-        rounds = {round_id for entry in own for round_id in get_member_round_ids(session, entry)}
+        member_ids = members.list_represented_ids(session, act)
+        rounds = {
+            round_id for member_id in member_ids for round_id in get_member_round_ids(session, member_id)
+        }
         query = query.where(Issue.round_id.in_(rounds))
     return tuple(
-        IssueReference(issue_id, letter_id, text, state.value)
-        for issue_id, letter_id, text, state in session.execute(query)
+        IssueReference(issue_id, letter_id, reference, state.value)
+        for issue_id, letter_id, reference, state in session.execute(query)
     )
 
 
@@ -292,8 +294,8 @@ def list_addressee_edition_readers(session: Session, issue_id: str) -> frozenset
     if not members.get_association(session).settings.get("members_get_addressee_edition"):
         return frozenset()
     record = session.get_one(Issue, issue_id).record
-    signed = () if is_statement(record["addressee"]) else record["signatories"]["named"]
-    return frozenset(signatory["member"] for signatory in signed)
+    signatories = () if is_statement(record["addressee"]) else record["signatories"]["named"]
+    return frozenset(signatory["member"] for signatory in signatories)
 
 
 def find_by_digest(session: Session, digest: str) -> RegisterEntry | None:

@@ -69,13 +69,13 @@ class SupplementOptions:
 
 def get_supplement_options(session: Session, act: Actor, *, issue_id: str) -> SupplementOptions:
     """Return the possible additions, for staff. Raise `NotFound` until the letter is sealed."""
-    sequel = service.get_addenda(session, act, issue_id=issue_id, name="addressee")
+    addenda = service.get_addenda(session, act, issue_id=issue_id, name="addressee")
     row = session.get_one(Issue, issue_id)
     names = tuple(member.names for member in members.roll_members(session, _list_unsigned_ids(session, row)))
     view = service.build_issue_view(session, row)
     return SupplementOptions(
         view,
-        sequel,
+        addenda,
         names,
         _find_pending_supplement(session, row),
         len(list_unrecorded_withdrawals(session, view)),
@@ -97,11 +97,11 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     campaigns.lock_campaign(session, row.campaign_id)
     if pending := _find_pending_supplement(session, row):
         return pending
-    text = load_revision(
+    revision = load_revision(
         session, get_revision_by_digest(session, row.letter_id, row.record["revision"]["digest"]).id
     )
     return follow_ups.create_supplement_letter(
-        session, act, letter_id=row.letter_id, text=text.document, of=_describe_original(session, row)
+        session, act, letter_id=row.letter_id, text=revision.document, of=_describe_original(session, row)
     ).id
 
 
@@ -195,8 +195,8 @@ def _require_original_in_force(session: Session, row: Issue) -> None:
 
 
 def _describe_original(session: Session, row: Issue) -> SupplementedLetter:
-    signed = _get_signatory_ids(session, row)
-    return SupplementedLetter(row.reference, row.record["date"], row.round_id, sorted(signed))
+    signatory_ids = _get_signatory_ids(session, row)
+    return SupplementedLetter(row.reference, row.record["date"], row.round_id, sorted(signatory_ids))
 
 
 def _find_pending_supplement(session: Session, row: Issue) -> str | None:
@@ -209,17 +209,17 @@ def _get_signatory_ids(session: Session, row: Issue) -> Collection[str]:
     """Return the members that signed the letter or a supplement in force, and those they were merged into."""
     supplements = queries.list_sealed_supplements(session, row)
     letters = [row, *(supplement for supplement in supplements if supplement.state in IN_FORCE_STATES)]
-    signed = {entry["member"] for letter in letters for entry in letter.record["signatories"]["named"]}
-    return members.include_merge_targets(session, signed)
+    member_ids = {entry["member"] for letter in letters for entry in letter.record["signatories"]["named"]}
+    return members.include_merge_targets(session, member_ids)
 
 
 def _list_unsigned_ids(session: Session, row: Issue) -> list[str]:
-    signed = _get_signatory_ids(session, row)
+    signatory_ids = _get_signatory_ids(session, row)
     participants = campaigns.list_participants(session, row.campaign_id)
     return [
         participant.member_id
         for participant in participants
-        if participant.state in {"joined", "invited"} and participant.member_id not in signed
+        if participant.state in {"joined", "invited"} and participant.member_id not in signatory_ids
     ]
 
 
@@ -229,9 +229,9 @@ def _list_unsigned_ids(session: Session, row: Issue) -> list[str]:
 def list_unrecorded_withdrawals(session: Session, issue: IssueView) -> list[str]:
     """Return the IDs of members whose withdrawal has no notice yet. The caller checks access."""
     withdrawn = [signoff.member_id for signoff in tally.list_late_withdrawals(session, issue.round_id)]
-    entered = queries.list_notices(session, issue.id) if withdrawn else ()
+    notices = queries.list_notices(session, issue.id) if withdrawn else ()
     recorded = {
-        member for notice in entered if notice.kind is NoticeKind.withdrawal for member in notice.members
+        member for notice in notices if notice.kind is NoticeKind.withdrawal for member in notice.members
     }
     return [member for member in withdrawn if member not in recorded]
 
@@ -287,12 +287,12 @@ def _list_own_named_ids(session: Session, act: Actor, issue_id: str) -> list[str
         return []
     removed = queries.get_name_removals(queries.list_notices(session, issue_id), "public")
     named = list_all_named(session.get_one(Issue, issue_id).record)
-    shown = {
+    public_ids = {
         signatory["member"]
         for signatory in named
         if signatory["consent"] == "public" and not signatory.get("issuer")
     } - removed.keys()
-    return [member_id for member_id in members.list_represented_ids(session, act) if member_id in shown]
+    return [member_id for member_id in members.list_represented_ids(session, act) if member_id in public_ids]
 
 
 def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
@@ -303,7 +303,7 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
     """
     require_permission(act, Permission.name_withdraw, about=step_up_binding(issue_id))
     row = db.lock_row(session, Issue, issue_id)
-    if not (named := _list_own_named_ids(session, act, issue_id)):
+    if not (named_ids := _list_own_named_ids(session, act, issue_id)):
         own_ids = members.list_represented_ids(session, act)
         if any(
             entry.get("issuer") and entry["member"] in own_ids for entry in row.record["signatories"]["named"]
@@ -312,7 +312,7 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
                 msg("A joint issuer’s name cannot be removed. You can withdraw your signature instead.")
             )
         raise Conflict(msg("Your company is not named on this letter’s public page."))
-    for member_id in named:
+    for member_id in named_ids:
         _append_notice(session, act, row, NoticeKind.unnaming, {}, [member_id])
 
 

@@ -55,11 +55,14 @@ def list_campaign_events(
     rounds: Iterable[signoffs.RoundView],
     labels: Mapping[str, LazyMessage] = _CERTIFICATE_LABELS,
 ) -> list[CampaignEvent]:
-    """Return the campaign's creation, invitations, revisions, votes and countersignatures, oldest first."""
+    """Return the campaign's creation, invitations, revisions, votes and countersignatures, oldest first.
+
+    *asked* holds the invited members.
+    """
     events = [CampaignEvent(campaign.created_at, labels["created"])]
     events += [
-        CampaignEvent(at, msg_plural("%(n)s member invited", "%(n)s members invited", n))
-        for at, n in Counter(participant.invited_at for participant in asked).items()
+        CampaignEvent(at, msg_plural("%(n)s member invited", "%(n)s members invited", count))
+        for at, count in Counter(participant.invited_at for participant in asked).items()
     ]
     for letter in drafting.list_letters(session, act, campaign_id=campaign.id):
         events += [
@@ -76,12 +79,12 @@ def _iter_round_events(
 ) -> Iterator[CampaignEvent]:
     yield CampaignEvent(round_.opened_at, msg(labels["open"].msgid, n=round_.number))
     if round_.closed_at:
-        closed = labels[round_.state.value]
-        yield CampaignEvent(round_.closed_at, msg(closed.msgid, n=round_.number))
+        label = labels[round_.state.value]
+        yield CampaignEvent(round_.closed_at, msg(label.msgid, n=round_.number))
     countersigning = round_.countersigning
     if countersigning and countersigning.signatures:
-        last = max(signature.at for signature in countersigning.signatures)
-        n = len(countersigning.signatures)
+        signed_at = max(signature.at for signature in countersigning.signatures)
+        count = len(countersigning.signatures)
         yield CampaignEvent(
-            last, msg_plural("Countersigned by %(n)s officer", "Countersigned by %(n)s officers", n)
+            signed_at, msg_plural("Countersigned by %(n)s officer", "Countersigned by %(n)s officers", count)
         )

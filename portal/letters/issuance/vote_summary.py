@@ -43,7 +43,7 @@ def build_vote_summary(
     """Build the record's ``counted`` section. Each part is documented on the function that builds it.
 
     ``opened_at`` and ``deadline`` are RFC 3339 in UTC. ``needed`` is the plain number of approvals that the
-    rule requires, or null. *supporters* appear only in ``answers``.
+    rule requires, or null. *listed* holds the schedule's works. *supporters* appear only in ``answers``.
     """
     round_ = signoffs.get_round_unchecked(session, frozen.round_id)
     conditions = () if frozen.rule["condition"] == NO_MINIMUM else frozen.verdict.conditions
@@ -108,8 +108,8 @@ def summarize_answer(one: SignoffView, language: str) -> dict[str, Any]:
         *labels.describe_receipt_authority(receipt, language),
     ]
     if one.reservation is not None:
-        lifted = one.reservation.lifted_at is not None
-        lines.append((msg("Reservation (lifted)") if lifted else msg("Reservation"), one.reservation.text))
+        is_lifted = one.reservation.lifted_at is not None
+        lines.append((msg("Reservation (lifted)") if is_lifted else msg("Reservation"), one.reservation.text))
     if one.act["reason"]:
         lines.append((msg("Reason"), one.act["reason"]))
     return {"digest": one.digest, "evidence": [[name.render(language), value] for name, value in lines]}
@@ -120,9 +120,15 @@ def _summarize_territories(session: Session, frozen: IssuanceSnapshot) -> dict[s
     stats = submission_works_stats(
         session, [signoff.submission_id for signoff in frozen.signoffs if signoff.submission_id]
     )
-    signed = {signoff.member_id for signoff in frozen.signoffs}
-    based = Counter(line.country for line in frozen.roll if line.country and line.member_id in signed)
-    return {"works": dict(stats.territories), "worldwide": stats.worldwide, "members": dict(based)}
+    signatory_ids = {signoff.member_id for signoff in frozen.signoffs}
+    members_by_country = Counter(
+        line.country for line in frozen.roll if line.country and line.member_id in signatory_ids
+    )
+    return {
+        "works": dict(stats.territories),
+        "worldwide": stats.worldwide,
+        "members": dict(members_by_country),
+    }
 
 
 def _summarize_history(
@@ -133,7 +139,7 @@ def _summarize_history(
     ``at`` is null for a stage that has not been reached.
     """
     campaign = campaigns.get_campaign(session, act, campaign_id)
-    reached = {
+    stage_starts = {
         stage: _format_utc(at) for stage, at in timeline.get_stage_start_times(session, act, campaign).items()
     }
     rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
@@ -143,11 +149,11 @@ def _summarize_history(
     return {
         "stages": [
             {
-                "words": words.render_by_language(languages),
-                "at": reached.get(stage),
+                "words": stage_label.render_by_language(languages),
+                "at": stage_starts.get(stage),
                 "here": stage == campaign.stage,
             }
-            for stage, words in campaigns.STAGE_LABELS.items()
+            for stage, stage_label in campaigns.STAGE_LABELS.items()
         ],
         "timeline": [
             {"words": event.what.render_by_language(languages), "at": _format_utc(event.at)}
@@ -177,21 +183,27 @@ def summarize_conditions(
 
 
 def summarize_categories(roll: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> list[dict[str, Any]]:
-    """Count the ``approved``, ``other`` and ``unanswered`` members by category, largest category first."""
+    """Count the ``approved``, ``other`` and ``unanswered`` members by category, largest category first.
+
+    *stand* holds the current sign-offs by member ID.
+    """
     counts: dict[str, Counter[str]] = {}
     for line in roll:
         signoff = stand.get(line.member_id)
-        part = "unanswered" if signoff is None else "approved" if signoff.approves else "other"
-        counts.setdefault(line.category, Counter())[part] += 1
+        outcome = "unanswered" if signoff is None else "approved" if signoff.approves else "other"
+        counts.setdefault(line.category, Counter())[outcome] += 1
     rows = [
-        {"category": category, **{part: counter[part] for part in ("approved", "other", "unanswered")}}
+        {
+            "category": category,
+            **{outcome: counter[outcome] for outcome in ("approved", "other", "unanswered")},
+        }
         for category, counter in counts.items()
     ]
     return sorted(rows, key=lambda row: (-counts[str(row["category"])].total(), str(row["category"])))
 
 
 def summarize_approvals(course: Iterable[tuple[datetime, int]]) -> list[dict[str, Any]]:
-    """Return the number of current approvals after each change, in chronological order."""
+    """Serialize *course*: the time of each change and the number of approvals after it, oldest first."""
     return [{"at": _format_utc(at), "standing": approvals} for at, approvals in course]
 
 

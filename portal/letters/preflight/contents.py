@@ -46,9 +46,10 @@ class WorksContents:
 
 @dataclass(frozen=True)
 class LetterContents:
-    """The figures that an officer sees before countersigning. ``works`` is None without a schedule.
+    """The counts that an officer sees before countersigning. ``works`` is None without a schedule.
 
-    ``reservations`` counts the signatories with one; ``tally.held`` the companies that one keeps out.
+    ``reservations`` counts the signatories that attached a reservation. ``tally.held`` counts the approvals
+    that do not count yet because of a reservation.
     """
 
     signatories: Visibility
@@ -65,8 +66,8 @@ def count_contents(
     session: Session, frozen: IssuanceSnapshot, record: Mapping[str, Any], listed: Sequence[ScheduledWork]
 ) -> LetterContents:
     """Count the contents of the full *record* and works built from *frozen*. The caller checks access."""
-    first = drafting.load_letter(session, frozen.letter_id).supplements
-    original_id = get_round_row(session, first.round_id).letter_id if first else frozen.letter_id
+    original = drafting.load_letter(session, frozen.letter_id).supplements
+    original_id = get_round_row(session, original.round_id).letter_id if original else frozen.letter_id
     return LetterContents(
         signatories=_count_naming(record["signatories"]["named"]),
         tally=frozen.tally,
@@ -88,19 +89,22 @@ def _count_works(
     session: Session, frozen: IssuanceSnapshot, record: Mapping[str, Any], listed: Sequence[ScheduledWork]
 ) -> WorksContents:
     public = len(list_edition_works(record, EditionKind.public, listed))
-    shown = len(list_edition_works(record, list_editions(record)[0], listed))
-    signed = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
+    visible = len(list_edition_works(record, list_editions(record)[0], listed))
+    signed_submissions = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
     submissions = works.get_latest_submissions(session, frozen.campaign_id)
-    latest = {member_id: submissions[member_id] for member_id in signed if member_id in submissions}
+    latest = {
+        member_id: submissions[member_id] for member_id in signed_submissions if member_id in submissions
+    }
     return WorksContents(
-        scheduled=Visibility(public, shown - public, len(listed) - shown),
+        scheduled=Visibility(public, visible - public, len(listed) - visible),
         disputed=count_disputed_works(session, frozen.round_id, frozen.campaign_id, frozen.signoffs),
         unsigned=works.count_unsigned_works(
-            session, {submission.id: signed[member_id] for member_id, submission in latest.items()}
+            session,
+            {submission.id: signed_submissions[member_id] for member_id, submission in latest.items()},
         ),
         unaccepted_lists=sum(
             submission.state is not works.ListState.accepted
             for member_id, submission in latest.items()
-            if signed[member_id]
+            if signed_submissions[member_id]
         ),
     )

@@ -27,11 +27,11 @@ def check_disclosure(
     Until the answers are final, anyone may stay unnamed, so every mention is a warning.
     """
     reported = set()
-    for found in find_disclosures(full, works, hide_all=not is_final):
-        if (key := (found.term, found.part, found.exhibit, found.effect)) not in reported:
+    for mention in find_disclosures(full, works, hide_all=not is_final):
+        if (key := (mention.term, mention.part, mention.exhibit, mention.effect)) not in reported:
             reported.add(key)
-            message = found.message if is_final else _describe_risk(found)
-            yield Finding("mention", message, is_final and found.effect is Effect.blocks, get_fix(found))
+            message = mention.message if is_final else _describe_risk(mention)
+            yield Finding("mention", message, is_final and mention.effect is Effect.blocks, get_fix(mention))
 
 
 def check_images(full: Mapping[str, Any]) -> Iterator[Finding]:
@@ -49,29 +49,29 @@ def get_fix(found: Disclosure) -> str:
     return _FIXES.get(found.part, "text")
 
 
-def _describe_risk(found: Disclosure) -> LazyMessage:
-    if found.effect is Effect.omitted:
+def _describe_risk(mention: Disclosure) -> LazyMessage:
+    if mention.effect is Effect.omitted:
         return msg(
             "Exhibit %(n)s mentions %(name)s. Any edition that withholds this name will omit the text "
             "in which it appears.",
-            n=found.exhibit,
-            name=found.term,
+            n=mention.exhibit,
+            name=mention.term,
         )
-    if found.effect is Effect.warns:
+    if mention.effect is Effect.warns:
         return msg(
             "The letter appears to mention %(name)s, a name that may need to be withheld. Check this "
             "text: “%(passage)s”",
-            name=found.term,
-            passage=found.passage,
+            name=mention.term,
+            passage=mention.passage,
         )
-    if found.kind is TermKind.company:
+    if mention.kind is TermKind.company:
         return msg(
             "The letter mentions %(name)s, so it can be issued only if that company signs and agrees to "
             "be named publicly.",
-            name=found.term,
+            name=mention.term,
         )
     return msg(
         "The letter mentions the work “%(name)s”. If the work’s owner signs without agreeing to list it "
         "publicly, the letter cannot be issued.",
-        name=found.term,
+        name=mention.term,
     )

@@ -74,8 +74,10 @@ def sample_works(works: Sequence[records.ScheduledWork]) -> list[records.Schedul
         lambda work: sum(map(len, work.creators)),
         lambda work: len(work.owners),
     )
-    chosen = {id(work) for measure in measures for work in heapq.nlargest(SAMPLE_SIZE, works, key=measure)}
-    return [work for work in works if id(work) in chosen]
+    sample_ids = {
+        id(work) for measure in measures for work in heapq.nlargest(SAMPLE_SIZE, works, key=measure)
+    }
+    return [work for work in works if id(work) in sample_ids]
 
 
 def find_unprintable_work(works: Sequence[records.ScheduledWork]) -> records.ScheduledWork | None:
@@ -166,7 +168,7 @@ def _find_layout_error(projection: Mapping[str, Any], schedule: bytes) -> ValueE
 
 def _shorten_body(projection: Mapping[str, Any]) -> Mapping[str, Any]:
     """Keep only the first and last sections, which the opening and the signature are laid out with."""
-    sections = {code: [*parts[:1], *parts[1:][-1:]] for code, parts in projection["sections"].items()}
+    sections = {language: [*parts[:1], *parts[1:][-1:]] for language, parts in projection["sections"].items()}
     return {**projection, "sections": sections}
 
 

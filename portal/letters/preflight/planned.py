@@ -37,8 +37,8 @@ def build_planned_snapshot(planned: PlannedLetter, *, is_approved: bool) -> Issu
     """
     lines, rule = planned.lines, planned.rule
     mandate = frame.build_consent_texts(planned.frame)["texts"]["mandate"]
-    approving = [line.member_id for line in lines] if is_approved else frame.list_issuer_ids(planned.frame)
-    votes = dict.fromkeys(approving, VoteChoice.approve)
+    approver_ids = [line.member_id for line in lines] if is_approved else frame.list_issuer_ids(planned.frame)
+    votes = dict.fromkeys(approver_ids, VoteChoice.approve)
     return IssuanceSnapshot(
         round_id="",
         letter_id=planned.letter.id,

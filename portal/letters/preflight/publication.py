@@ -1,4 +1,4 @@
-"""Keep what a letter says about its own publication true."""
+"""Make sure that a letter is published only as its text or questionnaire states."""
 
 from __future__ import annotations
 
@@ -50,12 +50,12 @@ def find_publication_choice(
         return None
     texts = [block["text"] for parts in sections.values() for part in parts for block in part["blocks"]]
     clauses = {clause.id: clause for clause in load_current_clauses(session)}
-    for choice, earlier in _EARLIER_SENTENCES.items():
-        sentences = (*clauses[f"{PUBLICATION_CLAUSE_PREFIX}{choice}"].text.values(), *earlier)
+    for choice, old_sentences in _EARLIER_SENTENCES.items():
+        sentences = (*clauses[f"{PUBLICATION_CLAUSE_PREFIX}{choice}"].text.values(), *old_sentences)
         if any(sentence in text for sentence in sentences for text in texts):
             return choice
-    chosen = letter.brief.get("publication")
-    return Publication(chosen) if chosen else None
+    answer = letter.brief.get("publication")
+    return Publication(answer) if answer else None
 
 
 def apply_publication_choice(full: Mapping[str, Any], choice: Publication | None) -> dict[str, Any]:
@@ -82,21 +82,21 @@ def check_publication(
     """Report what a letter without names must hide, beyond what its members chose to hide."""
     if choice is not Publication.letter:
         return
-    reported = {(found.term, found.part, found.exhibit) for found in find_disclosures(full, works)}
-    for found in find_disclosures(apply_publication_choice(full, choice), works):
-        if (key := (found.term, found.part, found.exhibit)) in reported:
+    reported = {(mention.term, mention.part, mention.exhibit) for mention in find_disclosures(full, works)}
+    for mention in find_disclosures(apply_publication_choice(full, choice), works):
+        if (key := (mention.term, mention.part, mention.exhibit)) in reported:
             continue
-        if found.effect is Effect.omitted:
+        if mention.effect is Effect.omitted:
             reported.add(key)
-            yield Finding("publication", found.message, False, get_fix(found))
-        elif found.effect is Effect.blocks and found.kind is TermKind.company:
+            yield Finding("publication", mention.message, False, get_fix(mention))
+        elif mention.effect is Effect.blocks and mention.kind is TermKind.company:
             reported.add(key)
             message = msg(
                 "The letter will be published without member names, but it mentions %(name)s. Remove "
                 "the name.",
-                name=found.term,
+                name=mention.term,
             )
-            yield Finding("publication", message, True, get_fix(found))
+            yield Finding("publication", message, True, get_fix(mention))
 
 
 def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | None:

@@ -159,8 +159,8 @@ def check_planned_letter(
         message = msg("A letter made from the template needs a recipient. It cannot be a statement.")
         return (Finding("statement", message, True, "addressee"),)
     full, works = build_planned_record(session, act, planned, house)
-    if first := planned.frame.get("supplements"):
-        full["supplements"] = queries.describe_supplemented_letter(session, first)
+    if original := planned.frame.get("supplements"):
+        full["supplements"] = queries.describe_supplemented_letter(session, original)
     choice = publication.find_publication_choice(session, planned.letter.id, full["sections"])
     return run_preflight(_add_sample_reference(session, full, house), works, is_final=False, choice=choice)
 

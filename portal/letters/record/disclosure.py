@@ -95,19 +95,19 @@ def _iter_disclosures(
     hidden = editions.get_hidden_content(full, edition, works, hide_all=hide_all)
     matcher = hidden.build_matcher()
     mentions = list(iter_letter_mentions(matcher, full))
-    in_exhibits = list(iter_exhibit_mentions(matcher, editions.get_edition_exhibits(full, edition)))
-    terms = {found[-1].term for found in mentions} | {found[-1].term for found in in_exhibits}
+    exhibit_mentions = list(iter_exhibit_mentions(matcher, editions.get_edition_exhibits(full, edition)))
+    terms = {entry[-1].term for entry in mentions} | {entry[-1].term for entry in exhibit_mentions}
     owners: dict[tuple[TermKind, str], list[str]] = {}
     for member in hidden.members:
         for name in terms.intersection(list_member_names(member)):
             owners.setdefault((TermKind.company, name), []).append(member["member"])
-    refused = set()  # The other works are left out only because a co-owner did not sign.
-    named = {member["member"] for member in hidden.visible_members}
+    withheld_titles = set()  # The other works are left out only because a co-owner did not sign.
+    named_ids = {member["member"] for member in hidden.visible_members}
     for work in hidden.works if terms else ():
         for title in terms.intersection(work.all_titles):
             owners.setdefault((TermKind.work, title), []).extend(work.owners)
-            if work.consent not in schema.VISIBLE_CONSENTS[edition] or not named.issuperset(work.owners):
-                refused.add(title)
+            if work.consent not in schema.VISIBLE_CONSENTS[edition] or not named_ids.issuperset(work.owners):
+                withheld_titles.add(title)
 
     def build(part: str, mention: Mention, effect: Effect, **place: Any) -> Disclosure:
         member_ids = tuple(dict.fromkeys(owners[mention.kind, mention.term]))
@@ -116,8 +116,10 @@ def _iter_disclosures(
         )
 
     for place, mention in mentions:
-        is_blocking = mention.is_certain and (mention.kind is TermKind.company or mention.term in refused)
+        is_blocking = mention.is_certain and (
+            mention.kind is TermKind.company or mention.term in withheld_titles
+        )
         effect = Effect.blocks if is_blocking else Effect.warns
         yield build(place.part, mention, effect, section_id=place.section_id, language=place.language)
-    for number, field, mention in in_exhibits:
+    for number, field, mention in exhibit_mentions:
         yield build("exhibits", mention, Effect.omitted, exhibit=number, field=field)

@@ -54,14 +54,14 @@ def filter_edition_works(
     A work co-owned by a named and an unnamed member is omitted entirely. So is one whose co-owner did not
     sign, or the named owner could tell from the gap which of its partners signed unnamed.
     """
-    named = {
+    named_ids = {
         signatory.member_id for signatory in signatories if signatory.consent in VISIBLE_CONSENTS[edition]
     }
     return [
         work
         for work in works
         if work.consent in VISIBLE_CONSENTS[edition]
-        and named.issuperset(work.owners)
+        and named_ids.issuperset(work.owners)
         and not work.has_absent_owner
     ]
 
@@ -155,10 +155,10 @@ def project_record(
     """
     edition = edition if edition in list_editions(full) else EditionKind.public
     signatories = _load_signatories(full)
-    declared = full["schedule"]
+    schedule_summary = full["schedule"]
     build_csv = partial(build_schedule_csv, signatories=signatories, escaped=is_schedule_escaped(full))
-    schedule = build_csv(works) if declared else b""
-    if digest_bytes(schedule) != declared["digest"] if declared else works:
+    schedule = build_csv(works) if schedule_summary else b""
+    if digest_bytes(schedule) != schedule_summary["digest"] if schedule_summary else works:
         raise ValueError("these are not the works of the record")
     visible, hidden = _split_by_visibility(full, edition)
     listed = omit_hidden_creators(full, edition, filter_edition_works(edition, signatories, works))
@@ -171,7 +171,7 @@ def project_record(
         "kind": "projection",
         "edition": edition.value,
         "signatories": {**full["signatories"], "named": named},
-        "schedule": summarize_schedule(listed, schedule) if declared else None,
+        "schedule": summarize_schedule(listed, schedule) if schedule_summary else None,
         "exhibits": redact_exhibits(get_edition_exhibits(full, edition), omitted),
         "commitment": compute_commitment(full),
     }
@@ -186,8 +186,8 @@ def project_record(
     if "categories" in full:
         visible_categories = {signatory["category"] for signatory in named}
         projection["categories"] = {
-            category: words
-            for category, words in full["categories"].items()
+            category: labels
+            for category, labels in full["categories"].items()
             if category in visible_categories
         }
     if "coalition" in full:

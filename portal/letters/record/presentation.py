@@ -13,7 +13,7 @@ def describe_presentation(frame: Mapping[str, Any], time_zone: str) -> dict[str,
 
     ``contact`` and ``published_list`` are added if the frame has them.
     """
-    cited = {key: value for key, value in frame.get("published_list", {}).items() if key != "check"}
+    cited_list = {key: value for key, value in frame.get("published_list", {}).items() if key != "check"}
     spelling = "us" if frame.get("paper") == "letter" else "uk"
     defaults = {"numbered": False, "signatories": "names", "spelling": spelling}
     return {
@@ -21,5 +21,5 @@ def describe_presentation(frame: Mapping[str, Any], time_zone: str) -> dict[str,
         "presentation": {**defaults, **frame.get("presentation", {})},
         "time_zone": time_zone,
         **({"contact": dict(frame["contact"])} if "contact" in frame else {}),
-        **({"published_list": cited} if cited else {}),
+        **({"published_list": cited_list} if cited_list else {}),
     }

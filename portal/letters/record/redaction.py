@@ -32,9 +32,11 @@ def redact_hidden_members(
     A quorum rule may require specific members. A projection refers to a named one by name and to a hidden one
     by a placeholder, so it shows that the approval was required but not whose it was.
     """
-    ids: dict[str, Any] = {member["member"]: get_localized_name(member["names"], "en") for member in shown}
-    ids |= dict.fromkeys((member["member"] for member in hidden), _UNNAMED["en"])
-    pattern, secret = _compile_names_pattern(shown, hidden)
+    names_by_id: dict[str, Any] = {
+        member["member"]: get_localized_name(member["names"], "en") for member in shown
+    }
+    names_by_id |= dict.fromkeys((member["member"] for member in hidden), _UNNAMED["en"])
+    pattern, hidden_names = _compile_names_pattern(shown, hidden)
 
     def clean(value: Any, language: str) -> Any:
         if isinstance(value, Mapping):
@@ -46,9 +48,9 @@ def redact_hidden_members(
             return [clean(inner, language) for inner in value]
         if not isinstance(value, str):
             return value
-        if value in ids:
-            return ids[value]
-        return pattern.sub(lambda m: _UNNAMED[language] if m[0] in secret else m[0], value)
+        if value in names_by_id:
+            return names_by_id[value]
+        return pattern.sub(lambda match: _UNNAMED[language] if match[0] in hidden_names else match[0], value)
 
     return clean(value, "en")
 
@@ -61,10 +63,10 @@ def _compile_names_pattern(
     Longer names come first, so a hidden name inside a longer visible one is left alone.
     """
     visible = {name for member in visible_members for name in member["names"].values() if name}
-    secret = {name for member in hidden for name in member["names"].values() if name} - visible
-    secret |= {member["member"] for member in hidden}
-    all_names = sorted(visible | secret, key=len, reverse=True)
-    return re.compile("|".join(map(re.escape, all_names)) or r"(?!)"), frozenset(secret)
+    hidden_names = {name for member in hidden for name in member["names"].values() if name} - visible
+    hidden_names |= {member["member"] for member in hidden}
+    all_names = sorted(visible | hidden_names, key=len, reverse=True)
+    return re.compile("|".join(map(re.escape, all_names)) or r"(?!)"), frozenset(hidden_names)
 
 
 def list_member_names(member: Mapping[str, Any]) -> list[str]:

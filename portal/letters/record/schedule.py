@@ -118,8 +118,8 @@ def _parse_rows(lines: Iterable[list[str]], width: int) -> Iterator[ScheduleRow]
     for line in lines:
         if len(line) != width:
             raise ValueError("a row of the schedule has too few or too many columns")
-        number, owners_en, owners_ja, title, title_ja, title_en, kind, year, identifiers, *further = line
-        creators, mark, *_ = *further, "", ""
+        number, owners_en, owners_ja, title, title_ja, title_en, kind, year, identifiers, *optional = line
+        creators, mark, *_ = *optional, "", ""
         yield ScheduleRow(
             int(number),
             owners(owners_en),

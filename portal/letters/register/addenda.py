@@ -40,7 +40,7 @@ class SignatoryStatus:
 
 @dataclass(frozen=True)
 class SupporterGroup:
-    """The outside organisations that ``signed`` one sealed letter, of which ``gone`` have withdrawn."""
+    """The supporters of one sealed letter: how many ``signed``, and how many have withdrawn (``gone``)."""
 
     signed: int = 0
     gone: int = 0

@@ -61,8 +61,8 @@ def _find_file_by_fingerprint(session: Session) -> Mapping[str, str]:
     seal = db.json_field(Edition.projection, "seal")
     rows = session.execute(sa.select(seal, Edition.file_digest).order_by(Edition.size.desc()))
     return {
-        (json.loads(facts) if isinstance(facts, str) else facts)["fingerprint"]: digest
-        for facts, digest in rows
+        (json.loads(seal_json) if isinstance(seal_json, str) else seal_json)["fingerprint"]: digest
+        for seal_json, digest in rows
     }
 
 

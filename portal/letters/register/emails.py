@@ -24,8 +24,8 @@ def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | Non
         yield None, members.Recipient(seat.id, seat.email, seat.language, seat.person_name, {})
     roll = members.include_merge_targets(session, (line.member_id for line in get_roll(session, round_id)))
     supporters = tally.get_latest_answers(session, round_id, supporters=True)
-    signed = [member_id for member_id, signoff in supporters.items() if signoff.approves]
-    for member_id, recipients in list_round_recipients(session, round_id, [*roll, *signed]).items():
+    supporter_ids = [member_id for member_id, signoff in supporters.items() if signoff.approves]
+    for member_id, recipients in list_round_recipients(session, round_id, [*roll, *supporter_ids]).items():
         for recipient in recipients:
             yield member_id, recipient
 

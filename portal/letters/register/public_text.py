@@ -30,12 +30,12 @@ def check_public_text(session: Session, row: Issue, text: str) -> LazyMessage | 
 
 def _build_matcher(session: Session, row: Issue) -> Matcher:
     supplemented = row.record.get("supplements")
-    first = queries.get_issue_by_reference(session, supplemented["reference"]) if supplemented else row
+    original = queries.get_issue_by_reference(session, supplemented["reference"]) if supplemented else row
     participants = campaigns.list_participants(session, row.campaign_id)
     invited = members.roll_members(session, [participant.member_id for participant in participants])
     names = [name for member in invited for name in member.names.values()]
     visible_names, titles, visible_titles = list_party_names(row.record), [], []
-    for letter in {first, row, *queries.list_sealed_supplements(session, first)}:
+    for letter in {original, row, *queries.list_sealed_supplements(session, original)}:
         works = [deserialize_scheduled_work(work) for work in letter.works]
         is_unpublished = letter is not row and letter.published_at is None
         content = editions.get_hidden_content(

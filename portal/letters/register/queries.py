@@ -43,39 +43,39 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
 
     For a statement, ``addressee`` gives the association's own view: its one edition with every supplement.
     """
-    sealed = session.get(Edition, (row.id, edition)) or session.get_one(Edition, (row.id, "public"))
-    projection = sealed.projection
+    edition_row = session.get(Edition, (row.id, edition)) or session.get_one(Edition, (row.id, "public"))
+    projection = edition_row.projection
     withdrawn = {
         signoff.member_id: signoff.at for signoff in tally.list_late_withdrawals(session, row.round_id)
     }
-    entered = list_notices(session, row.id)
-    first = (
+    notices = list_notices(session, row.id)
+    original = (
         get_issue_by_reference(session, projection["supplements"]["reference"])
         if "supplements" in projection
         else None
     )
-    names = tuple(_iter_signatory_statuses(row, projection, withdrawn, get_name_removals(entered, edition)))
+    names = tuple(_iter_signatory_statuses(row, projection, withdrawn, get_name_removals(notices, edition)))
     named_members = len(projection["signatories"]["named"])
-    supporters_gone = (
+    withdrawn_supporters = (
         sum(entry["member"] in withdrawn for entry in list_supporters(row.record)) if withdrawn else 0
     )
     return LetterAddenda(
         signed=projection["signatories"]["total"],
-        gone=len(withdrawn) - supporters_gone,
+        gone=len(withdrawn) - withdrawn_supporters,
         names=names[:named_members],
-        supporters=SupporterGroup(count_supporters(projection), supporters_gone, names[named_members:]),
+        supporters=SupporterGroup(count_supporters(projection), withdrawn_supporters, names[named_members:]),
         date=projection["date"],
         round_id=row.round_id,
         notices=tuple(
             RegisterNotice(notice.number, notice.kind.value, notice.at, notice.text, len(notice.members))
-            for notice in entered
+            for notice in notices
         ),
         supplements=tuple(
             _build_related_letter(session, supplement, edition)
             for supplement in list_sealed_supplements(session, row)
         ),
-        first=RelatedLetter(first.reference, first.state in IN_FORCE_STATES) if first else None,
-        stands=row.state in IN_FORCE_STATES and (first is None or first.state in IN_FORCE_STATES),
+        first=RelatedLetter(original.reference, original.state in IN_FORCE_STATES) if original else None,
+        stands=row.state in IN_FORCE_STATES and (original is None or original.state in IN_FORCE_STATES),
     )
 
 
@@ -124,7 +124,7 @@ def list_notices(session: Session, issue_id: str) -> Sequence[Notice]:
 
 
 def get_name_removals(entered: Sequence[Notice], edition: str) -> dict[str, datetime]:
-    """Return when each member had its name removed. This applies only to the public edition."""
+    """Return when each member's name was removed, from the notices *entered*. Public edition only."""
     if edition != "public":
         return {}
     return {
@@ -145,21 +145,22 @@ def list_sealed_supplements(session: Session, row: Issue) -> Sequence[Issue]:
 def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> dict[str, Any]:
     """Return a supplement's record of its letter: the reference, date, and members and supporters so far.
 
-    Raise `Conflict` if that letter is no longer in force.
+    *first* describes the original letter, as in the round's frame. Raise `Conflict` if that letter is no
+    longer in force.
     """
-    sequel = build_addenda(session, get_issue_by_reference(session, first["reference"]), "addressee")
-    if not sequel.stands:
+    addenda = build_addenda(session, get_issue_by_reference(session, first["reference"]), "addressee")
+    if not addenda.stands:
         raise Conflict(msg("%(reference)s is no longer in effect.", reference=first["reference"]))
-    letters = (sequel, *sequel.active_supplements.values())
+    letters = (addenda, *addenda.active_supplements.values())
     supporters = {
-        "before": sequel.supporter_total,
+        "before": addenda.supporter_total,
         "withdrawn": sum(letter.supporters.gone for letter in letters),
     }
     return {
         **first,
         **({"supporters": supporters} if any(supporters.values()) else {}),
-        "before": sequel.total,
-        "withdrawn": sequel.gone + sum(supplement.gone for supplement in sequel.active_supplements.values()),
+        "before": addenda.total,
+        "withdrawn": addenda.gone + sum(addition.gone for addition in addenda.active_supplements.values()),
     }
 
 

@@ -78,13 +78,13 @@ def summarize_withdrawals(
     edition: EditionKind, record: Mapping[str, Any], gone: Sequence[SignoffView]
 ) -> WithdrawalSummary:
     """Summarize the withdrawals *gone* for the holder of *edition*. *record* is the full record."""
-    signed = {signatory["member"]: signatory for signatory in list_all_named(record)}
+    signatories = {signatory["member"]: signatory for signatory in list_all_named(record)}
     return WithdrawalSummary(
         len(gone),
         tuple(
-            NamedWithdrawal(signed[signoff.member_id]["names"], signoff.at)
+            NamedWithdrawal(signatories[signoff.member_id]["names"], signoff.at)
             for signoff in gone
-            if Consent(signed[signoff.member_id]["consent"]) in VISIBLE_CONSENTS[edition]
+            if Consent(signatories[signoff.member_id]["consent"]) in VISIBLE_CONSENTS[edition]
         ),
     )
 

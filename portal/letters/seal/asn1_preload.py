@@ -17,14 +17,14 @@ _ = (algos, cms, crl, keys, ocsp, pdf, tsp, x509)
 
 def iter_types_with_tables(root: type[Any] = core.Asn1Value) -> Iterator[type[Any]]:
     """Yield every loaded ASN.1 type that has a lookup table of fields, alternatives or mapped values."""
-    below: list[type[Any]] = root.__subclasses__()
-    for kind in below:
-        if any(getattr(kind, table, None) for table in ("_fields", "_alternatives", "_map")):
-            yield kind
-        yield from iter_types_with_tables(kind)
+    subclasses: list[type[Any]] = root.__subclasses__()
+    for asn1_type in subclasses:
+        if any(getattr(asn1_type, table, None) for table in ("_fields", "_alternatives", "_map")):
+            yield asn1_type
+        yield from iter_types_with_tables(asn1_type)
 
 
 def preload_asn1_tables() -> None:
     """Fill the tables of all loaded types. Repeated calls are cheap, because filled tables are skipped."""
-    for kind in iter_types_with_tables():
-        kind()
+    for asn1_type in iter_types_with_tables():
+        asn1_type()

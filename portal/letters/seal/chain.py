@@ -47,7 +47,8 @@ def build_chain(
 ) -> tuple[bytes, ...]:
     """Return *certificate* and its issuers in order (all DER), up to the root or as far as they are found.
 
-    Issuers are downloaded only if *reach* is given. Use `is_root` on the last one to detect a partial chain.
+    *known* holds candidate issuers. Others are downloaded only if *reach* is given. Use `is_root` on the last
+    certificate to detect a partial chain.
     """
     visited = {certificate}
 
@@ -101,19 +102,21 @@ def select_http_urls(urls: Sequence[object]) -> list[str]:
     return [url for url in map(str, urls) if url.lower().startswith(("http://", "https://"))][:MAX_URLS]
 
 
-def _iter_candidates(der: bytes, known: Sequence[bytes], reach: EgressPolicy | None) -> Iterator[bytes]:
-    yield from known
+def _iter_candidates(
+    der: bytes, known_issuers: Sequence[bytes], policy: EgressPolicy | None
+) -> Iterator[bytes]:
+    yield from known_issuers
     certificate = asn1_x509.Certificate.load(der)
     issuer_name = certificate.issuer.dump()
     yield from (root for root in _load_system_roots() if issuer_name in root)
-    if reach is None:
+    if policy is None:
         return
     access = certificate.authority_information_access_value or ()
     urls = [
         entry["access_location"].native for entry in access if entry["access_method"].native == "ca_issuers"
     ]
     for url in select_http_urls(urls):
-        yield from _parse_certificates(fetch(url, reach, max_bytes=_MAX_CERTIFICATE_BYTES))
+        yield from _parse_certificates(fetch(url, policy, max_bytes=_MAX_CERTIFICATE_BYTES))
 
 
 @cache

@@ -99,7 +99,7 @@ def create_archival_pdf(
     seal, earlier_timestamps = reader.embedded_signatures[0], reader.embedded_timestamp_signatures
     stamps = [
         *extract_tst_data_iter(seal.signer_info, signed=False),
-        *(each.signed_data for each in earlier_timestamps),
+        *(item.signed_data for item in earlier_timestamps),
     ]
     stamps.append(_get_sample_timestamp(authority))
     known = [*known, *_read_security_store(reader, "/Certs")]
@@ -108,7 +108,7 @@ def create_archival_pdf(
     # A certificate that has expired since an earlier copy has no current status: that copy preserves it.
     if not (earlier_timestamps and _has_expired(seal.signed_data)):
         statuses.append(_require_valid(_fetch_signer_status(seal.signed_data, known, reach)))
-    for stamp in {extract_certificate_info(each).signer_cert.dump(): each for each in stamps}.values():
+    for stamp in {extract_certificate_info(item).signer_cert.dump(): item for item in stamps}.values():
         if not (earlier_timestamps and _has_expired(stamp)):
             status = _fetch_signer_status(stamp, known, authority.reach)
             # The operator cannot complete an authority's chain, so a partial one is embedded as it is.
@@ -157,11 +157,15 @@ def _get_sample_timestamp(authority: TimestampAuthority) -> Any:
     return asyncio.run(authority.async_dummy_response("sha256"))["content"]
 
 
-def _fetch_signer_status(signed_data: Any, known: Sequence[bytes], reach: EgressPolicy) -> CertificateStatus:
+def _fetch_signer_status(
+    signed_data: Any, known_issuers: Sequence[bytes], policy: EgressPolicy
+) -> CertificateStatus:
     from portal.letters.seal.signing_library import extract_certificate_info
 
     info = extract_certificate_info(signed_data)
-    return fetch_status(info.signer_cert.dump(), [*(each.dump() for each in info.other_certs), *known], reach)
+    return fetch_status(
+        info.signer_cert.dump(), [*(cert.dump() for cert in info.other_certs), *known_issuers], policy
+    )
 
 
 def _has_expired(signed_data: Any) -> bool:

@@ -199,9 +199,9 @@ def _select_by_label(
     matches = [candidate for candidate in candidates if not name or name_of(candidate) == name]
     if len(matches) == 1:
         return matches[0]
-    sentence = messages[0] if not candidates else messages[2] if matches else messages[1]
+    message = messages[0] if not candidates else messages[2] if matches else messages[1]
     names = ", ".join(f"“{name_of(candidate)}”" for candidate in (matches or candidates))
-    raise SealKeyError(LazyMessage(sentence.msgid, {"name": name, "names": names} if candidates else {}))
+    raise SealKeyError(LazyMessage(message.msgid, {"name": name, "names": names} if candidates else {}))
 
 
 def _describe_error(error: Exception) -> str:

@@ -50,7 +50,7 @@ def has_revocation_source(der: bytes) -> bool:
 def fetch_status(certificate: bytes, known: Sequence[bytes], reach: EgressPolicy) -> CertificateStatus:
     """Complete the chain of *certificate* and fetch its current status. Failures are part of the result.
 
-    OCSP is tried first, because a CRL can be megabytes long.
+    *known* holds candidate issuers (DER). OCSP is tried first, because a CRL can be megabytes long.
     """
     chain = build_chain(certificate, known, reach)
     ocsps = tuple(response for pair in pairwise(chain) for response in _fetch_ocsp(*pair, reach))
@@ -79,26 +79,26 @@ def embed_statuses(writer: Any, statuses: Iterable[CertificateStatus]) -> None:
         )
 
 
-def _fetch_ocsp(der: bytes, issuer: bytes, reach: EgressPolicy) -> list[bytes]:
+def _fetch_ocsp(der: bytes, issuer: bytes, policy: EgressPolicy) -> list[bytes]:
     """Return the first successful OCSP response, if any."""
     pair = x509.load_der_x509_certificate(der), x509.load_der_x509_certificate(issuer)
     # RFC 5019 §2.1.1 requires SHA-1 here. It only identifies the certificate.
     request = OCSPRequestBuilder().add_certificate(*pair, hashes.SHA1()).build()  # noqa: S303
     for url in select_http_urls(asn1_x509.Certificate.load(der).ocsp_urls):
-        data = fetch(url, reach, max_bytes=_MAX_OCSP_BYTES, ocsp_request=request.public_bytes(Encoding.DER))
+        data = fetch(url, policy, max_bytes=_MAX_OCSP_BYTES, ocsp_request=request.public_bytes(Encoding.DER))
         with suppress(ValueError):
             if load_der_ocsp_response(data).response_status is OCSPResponseStatus.SUCCESSFUL:
                 return [data]
     return []
 
 
-def _fetch_crls(der: bytes, reach: EgressPolicy) -> list[bytes]:
+def _fetch_crls(der: bytes, policy: EgressPolicy) -> list[bytes]:
     certificate = asn1_x509.Certificate.load(der)
     points = (*certificate.crl_distribution_points, *certificate.delta_crl_distribution_points)
     urls = [name.native for point in points for name in point["distribution_point"].chosen]
     crls = []
     for url in select_http_urls(urls):
-        data = fetch(url, reach, max_bytes=MAX_CRL_BYTES)
+        data = fetch(url, policy, max_bytes=MAX_CRL_BYTES)
         with suppress(ValueError):
             data = pem.unarmor(data)[2] if pem.detect(data) else data
             x509.load_der_x509_crl(data)

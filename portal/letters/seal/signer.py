@@ -77,7 +77,7 @@ class Sealer:
     issuers_der: tuple[bytes, ...] = ()
     """The completed chain. It goes into the validation data only, so ``seal.pem`` never depends on it."""
     reach: EgressPolicy = OPERATOR_POLICY
-    """Where the URLs in the certificates may lead."""
+    """Limits which of the URLs in the certificates may be fetched."""
     defect: LazyMessage | None = None
     """Why sealing is impossible, as found by `portal.letters.seal.trial`."""
     limitation: LazyMessage | None = None
@@ -266,14 +266,14 @@ class _DeferredSigner:
         """Build the signer from the loaded key, to avoid decrypting the PKCS#12 file a second time."""
         from portal.letters.seal.signing_library import PreloadedKeySigner, SimpleCertificateStore
 
-        plain = self._key.private_bytes(
+        key_der = self._key.private_bytes(
             serialization.Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
         )
         store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # partly untyped
         store.register_multiple(asn1_x509.Certificate.load(der) for der in self._chain)
         signer = PreloadedKeySigner(
             signing_cert=self.signing_cert,
-            signing_key=asn1_keys.PrivateKeyInfo.load(plain),
+            signing_key=asn1_keys.PrivateKeyInfo.load(key_der),
             cert_registry=store,
         )
         signer.key = self._key

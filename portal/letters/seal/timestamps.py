@@ -107,12 +107,12 @@ class TimestampAuthority(TimeStamper):
 
     async def async_request_tsa_response(self, req: tsp.TimeStampReq) -> tsp.TimeStampResp:
         """Send a timestamp request over HTTP and return the response (RFC 3161 §3.4)."""
-        answer = self._post(req.dump())
-        if answer.status in {401, 403}:
-            raise _CredentialsRejectedError(f"HTTP status {answer.status}")
-        if answer.status != 200:
-            raise OSError(f"HTTP status {answer.status}")
-        response = tsp.TimeStampResp.load(answer.body, strict=True)
+        http_response = self._post(req.dump())
+        if http_response.status in {401, 403}:
+            raise _CredentialsRejectedError(f"HTTP status {http_response.status}")
+        if http_response.status != 200:
+            raise OSError(f"HTTP status {http_response.status}")
+        response = tsp.TimeStampResp.load(http_response.body, strict=True)
         # This status also comes with a token (RFC 3161 §2.4.2), which is validated like any other.
         if response["status"]["status"].native == "granted_with_mods":
             response["status"]["status"] = "granted"
@@ -121,7 +121,7 @@ class TimestampAuthority(TimeStamper):
     def _post(self, body: bytes) -> http_client.OutboundResponse:
         """Send *body*, and again while the authority is busy. Raise `AuthorityBusyError` after *max_wait*."""
         while True:
-            answer = http_client.send_request(
+            response = http_client.send_request(
                 "POST",
                 self.url,
                 headers=self._headers,
@@ -131,13 +131,13 @@ class TimestampAuthority(TimeStamper):
                 most_bytes=MAX_BYTES,
                 tls_context=self._account.create_tls_context() if self._account else None,
             )
-            if answer.status not in {429, 503}:
-                return answer
-            wait = DEFAULT_RETRY_AFTER if answer.retry_after is None else answer.retry_after
+            if response.status not in {429, 503}:
+                return response
+            wait = DEFAULT_RETRY_AFTER if response.retry_after is None else response.retry_after
             wait = max(wait, timedelta(seconds=1))
             # A 503 without Retry-After is an outage: another authority or a later attempt is more promising.
-            if wait > self._wait_left or (answer.status == 503 and answer.retry_after is None):
-                raise AuthorityBusyError(f"{self.host}: HTTP status {answer.status}", wait)
+            if wait > self._wait_left or (response.status == 503 and response.retry_after is None):
+                raise AuthorityBusyError(f"{self.host}: HTTP status {response.status}", wait)
             self._wait_left -= wait
             sleep(wait.total_seconds())
 
@@ -204,9 +204,9 @@ def _validate_token(token: Any, digest: bytes) -> None:
 
 def list_authorities(settings: Settings, *, max_wait: timedelta = MAX_WAIT) -> list[TimestampAuthority]:
     """Return the authorities for seals, in order, without contacting them."""
-    reach = http_client.EgressPolicy(plain=True) if settings.is_tsa_public_only else _EGRESS_POLICY
+    policy = http_client.EgressPolicy(plain=True) if settings.is_tsa_public_only else _EGRESS_POLICY
     return [
-        TimestampAuthority(url, account=settings.tsa_account, reach=reach, max_wait=max_wait)
+        TimestampAuthority(url, account=settings.tsa_account, reach=policy, max_wait=max_wait)
         for url in settings.tsa_urls
     ]
 

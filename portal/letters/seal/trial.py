@@ -59,8 +59,8 @@ def _seal_trial_page(sealer: Sealer, at: datetime) -> LazyMessage | None:
     """Seal a blank page and verify it against the published certificates, as a recipient would."""
     try:
         data = seal_pdf(_build_blank_page(), sealer, reason="Trial page, not a letter", at=at)
-        (place,) = find_signatures(data)
-        verify_signature(data, place, PinnedCertificate.parse(sealer.pem()))
+        (byte_range,) = find_signatures(data)
+        verify_signature(data, byte_range, PinnedCertificate.parse(sealer.pem()))
     except SealKeyError as error:
         return error.sentence
     except Exception as error:  # noqa: BLE001 - pyHanko and PKCS#11 have no common exception
@@ -76,8 +76,8 @@ def _build_blank_page() -> bytes:
     from portal.letters.seal.signing_library import PageObject, PdfFileWriter, generic
 
     writer: Any = PdfFileWriter(stream_xrefs=False)  # type: ignore[no-untyped-call]
-    page: Any = PageObject
-    writer.insert_page(page(writer.add_object(generic.StreamObject(stream_data=b"")), (0, 0, 595, 842)))
+    page_class: Any = PageObject
+    writer.insert_page(page_class(writer.add_object(generic.StreamObject(stream_data=b"")), (0, 0, 595, 842)))
     output = io.BytesIO()
     writer.write(output)
     return output.getvalue()

@@ -119,14 +119,14 @@ class SealedPdf:
 
     @_wrap_parse_errors()
     def read_images(self, drawn: frozenset[str]) -> tuple[PdfImage, ...]:
-        """Return the images in the unsealed revision that have these digests (`portal.lib.pdf.images`)."""
+        """Return the images in the unsealed revision with the digests *drawn* (`portal.lib.pdf.images`)."""
         return tuple(self._iter_images(drawn)) if drawn else ()
 
-    def _iter_images(self, drawn: frozenset[str]) -> Iterator[PdfImage]:
+    def _iter_images(self, digests: frozenset[str]) -> Iterator[PdfImage]:
         """Stop at the last image that is needed. `differs_from` covers the remaining objects."""
-        first, missing = self._reader.get_historical_resolver(0), set(drawn)
-        for ref in sorted(first.explicit_refs_in_revision(), key=lambda ref: ref.idnum):
-            value = first.get_object(ref)
+        original, missing = self._reader.get_historical_resolver(0), set(digests)
+        for ref in sorted(original.explicit_refs_in_revision(), key=lambda ref: ref.idnum):
+            value = original.get_object(ref)
             if isinstance(value, generic.StreamObject) and _get_resolved(value, "/Subtype", None) == "/Image":
                 image = _read_image(value)
                 if image.digest in missing:
@@ -149,44 +149,44 @@ class SealedPdf:
                 "The file was updated %(n)s times after it was created.", n=self._reader.total_revisions - 1
             )
         expected = PdfFileReader(io.BytesIO(rendered), strict=True)
-        first = self._reader.get_historical_resolver(0)
+        original = self._reader.get_historical_resolver(0)
         tables = self._reader.xrefs
         letter = self.data[: min(_get_object_offsets(tables, revision=1))]
         is_same = letter == rendered or (
-            _have_same_objects(expected, first)
-            and _strip_streams(rendered, expected.xrefs, expected) == _strip_streams(letter, tables, first)
+            _have_same_objects(expected, original)
+            and _strip_streams(rendered, expected.xrefs, expected) == _strip_streams(letter, tables, original)
         )
         # The update comes first, because its faults do not depend on how this installation renders.
-        return self._update_problem(first) or (None if is_same else PAGES_DIFFER)
+        return self._update_problem(original) or (None if is_same else PAGES_DIFFER)
 
-    def _update_problem(self, first: Any) -> LazyMessage | None:
+    def _update_problem(self, original: Any) -> LazyMessage | None:
         """Check that the seal's update only adds objects and links them from the catalogue and one page."""
         reader = self._reader
         original_refs = reader.xrefs.explicit_refs_in_revision(0)
-        page = first.root["/Pages"]
+        page = original.root["/Pages"]
         for _ in range(MAX_DEPTH):
             page = page["/Kids"][0] if page["/Type"] == "/Pages" else page
         annotations = page.raw_get("/Annots") if "/Annots" in page else None
-        new_here = reader.xrefs.explicit_refs_in_revision(1)
-        for ref in new_here & original_refs:
-            old, new = first.get_object(ref), reader.get_object(ref)
+        update_refs = reader.xrefs.explicit_refs_in_revision(1)
+        for ref in update_refs & original_refs:
+            old, new = original.get_object(ref), reader.get_object(ref)
             if (ref.idnum, ref.generation) == (reader.root_ref.idnum, reader.root_ref.generation):
-                same = _is_equal_without(old, new, _MAY_CHANGE["root"])
+                is_allowed = _is_equal_without(old, new, _MAY_CHANGE["root"])
             elif isinstance(new, generic.DictionaryObject) and _get_resolved(new, "/Type", None) == "/Page":
-                same = _is_equal_without(old, new, _MAY_CHANGE["page"]) and _appends_only_signature(
+                is_allowed = _is_equal_without(old, new, _MAY_CHANGE["page"]) and _appends_only_signature(
                     _get_resolved(old, "/Annots", []), _get_resolved(new, "/Annots", [])
                 )
             else:
-                same = (
+                is_allowed = (
                     isinstance(annotations, generic.IndirectObject)
                     and annotations.idnum == ref.idnum
                     and _appends_only_signature(old, new)
                 )
-            if not same:
+            if not is_allowed:
                 return msg("Parts of the letter were altered during sealing.")
-        if reader.xrefs.refs_freed_in_revision(1) or _get_trailer_refs(reader) != _get_trailer_refs(first):
+        if reader.xrefs.refs_freed_in_revision(1) or _get_trailer_refs(reader) != _get_trailer_refs(original):
             return msg("Parts of the letter were altered during sealing.")
-        if not adds_only_validation_streams(reader, new_here, original_refs):
+        if not adds_only_validation_streams(reader, update_refs, original_refs):
             return msg("Unexpected content was added during sealing.")
         return None
 
@@ -209,8 +209,10 @@ class SealedPdf:
         later = revisions[len(letter_revisions) :]
         touched = letter_refs & {ref for number in later for ref in tables.explicit_refs_in_revision(number)}
         freed = any(tables.refs_freed_in_revision(number) for number in later)
-        stamped = all(_is_only_timestamped(letter.get_object(ref), reader.get_object(ref)) for ref in touched)
-        if freed or not stamped or _get_trailer_refs(reader) != _get_trailer_refs(letter):
+        is_allowed = all(
+            _is_only_timestamped(letter.get_object(ref), reader.get_object(ref)) for ref in touched
+        )
+        if freed or not is_allowed or _get_trailer_refs(reader) != _get_trailer_refs(letter):
             return msg("Content other than long-term validation data has been appended to the letter.")
         return None
 
@@ -228,10 +230,10 @@ def _read_image(stream: Any) -> PdfImage:
     return PngImage(width, height, int(stream["/BitsPerComponent"]), colours, palette, data)
 
 
-def _get_resolved(dictionary: Any, key: str, otherwise: Any) -> Any:
+def _get_resolved(dictionary: Any, key: str, default: Any) -> Any:
     """Return the value for *key*, resolving indirect references (pyHanko's ``get`` does not)."""
     if key not in dictionary:
-        return otherwise
+        return default
     return dictionary[key]
 
 
@@ -291,10 +293,10 @@ def _strip_streams(data: bytes, tables: Any, document: Any) -> bytes:
     for offset, ref in _get_object_offsets(tables, revision=0).items():
         value = document.get_object(generic.Reference(ref.idnum, ref.generation, document))
         if isinstance(value, generic.StreamObject):
-            begin = _STREAM.search(data, offset)
-            assert begin is not None
-            chunks.append(data[position : begin.end()])
-            position = begin.end() + len(value.encoded_data)
+            match = _STREAM.search(data, offset)
+            assert match is not None
+            chunks.append(data[position : match.end()])
+            position = match.end() + len(value.encoded_data)
     return _COMPRESSION_DEPENDENT.sub(b"", b"".join((*chunks, data[position:])))
 
 
@@ -311,10 +313,10 @@ def _serialize_object(value: Any) -> bytes:
     return output.getvalue()
 
 
-def _serialize_without(value: Any, without: set[str]) -> bytes:
-    """Serialize a dictionary with sorted keys, omitting the keys in *without*."""
-    left = {key: inner for key, inner in value.items() if str(key) not in without}
-    return _serialize_object(_dictionary(dict(sorted(left.items()))))
+def _serialize_without(value: Any, ignored: set[str]) -> bytes:
+    """Serialize a dictionary with sorted keys, omitting the keys in *ignored*."""
+    remaining = {key: inner for key, inner in value.items() if str(key) not in ignored}
+    return _serialize_object(_dictionary(dict(sorted(remaining.items()))))
 
 
 def _is_equal_without(old: Any, new: Any, ignored: set[str]) -> bool:
@@ -335,10 +337,10 @@ def _is_only_timestamped(old: Any, new: Any) -> bool:
 
 def _appends_only_timestamps(old: Any, new: Any) -> bool:
     """Return True if *new* is the array *old* with only timestamp fields appended."""
-    before = [_serialize_object(element) for element in old] == [
+    has_same_prefix = [_serialize_object(element) for element in old] == [
         _serialize_object(element) for element in list(new)[: len(old)]
     ]
-    return before and all(_is_timestamp_field(new[index]) for index in range(len(old), len(new)))
+    return has_same_prefix and all(_is_timestamp_field(new[index]) for index in range(len(old), len(new)))
 
 
 def _is_timestamp_field(widget: Any) -> bool:

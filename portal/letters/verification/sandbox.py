@@ -20,7 +20,7 @@ _PRELOADED_MODULES = (
     "portal.letters.pdf.letter",
     "pyhanko.sign.validation",
 )
-_PRELOADED_FACES = ("NotoSerifJP-Regular", "NotoSerifJP-Bold", "NotoSansJP-Regular")
+_PRELOADED_FONTS = ("NotoSerifJP-Regular", "NotoSerifJP-Bold", "NotoSansJP-Regular")
 
 
 def _set_resource_limits(seconds: int, megabytes: int) -> None:
@@ -44,8 +44,8 @@ def _preload() -> None:
 
         for module in _PRELOADED_MODULES:
             importlib.import_module(module)
-        for face in _PRELOADED_FACES:
-            load_face(face)
+        for font in _PRELOADED_FONTS:
+            load_face(font)
         gc.freeze()
 
 

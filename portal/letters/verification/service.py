@@ -97,8 +97,8 @@ class VerificationResult:
         """Yield the verdict as lines of terminal output."""
         marks = {"passed": "ok ", "failed": "NO ", "not_possible": " - "}
         yield self.verdict.message.render(language)
-        if self.entry and (later := self.entry.successor):
-            yield msg("View the replacement letter, %(reference)s.", reference=later).render(language)
+        if self.entry and (successor := self.entry.successor):
+            yield msg("View the replacement letter, %(reference)s.", reference=successor).render(language)
         facts = self.verdict.facts
         for key in (
             "reference",
@@ -243,8 +243,8 @@ def check_file(
         proof_text=proof or (_find_proof(entry.issue_id) if entry else None),
         register=_find_register_entry,
     )
-    default = VerificationLimits(VERIFY_CPU_SECONDS if entry else UNREGISTERED_CPU_SECONDS)
-    verdict = verify(**asdict(limits or default))
+    default_limits = VerificationLimits(VERIFY_CPU_SECONDS if entry else UNREGISTERED_CPU_SECONDS)
+    verdict = verify(**asdict(limits or default_limits))
     # A registered file is our own, so it is safe to read.
     if entry and not limits and verdict.was_interrupted:
         verdict = verify(**asdict(GENEROUS_LIMITS))
@@ -252,7 +252,9 @@ def check_file(
         verdict,
         recoveries,
         is_registered=_is_registered_reference,
-        verify_with=lambda pem: verify(certificate_pem=certificate or pem, **asdict(limits or default)),
+        verify_with=lambda pem: verify(
+            certificate_pem=certificate or pem, **asdict(limits or default_limits)
+        ),
         read_certificates=partial(extract_logged_certificates, data, proof)
         if vkey and vkey.strip() == former_key
         else None,
@@ -352,22 +354,22 @@ def get_log_proof(session: Session, issue_id: str, *, copy: int = 0) -> str:
 def check_seal_health(house: Installation, at: datetime) -> list[tuple[bool, LazyMessage]]:
     """Check that the seal is usable at *at* and not about to expire. Return (ok, message) pairs."""
     house = house.current()
-    problem, left = house.sealer.problem(at), house.sealer.not_after - at
+    problem, time_left = house.sealer.problem(at), house.sealer.not_after - at
     if problem is not None:
         return [(False, problem)]
-    if left < EXPIRY_WARNING:
+    if time_left < EXPIRY_WARNING:
         validity = msg_plural(
             "The seal certificate expires in %(n)s day.",
             "The seal certificate expires in %(n)s days.",
-            left.days,
+            time_left.days,
         )
     else:
         validity = msg_plural(
             "The seal certificate is valid for %(n)s more day.",
             "The seal certificate is valid for %(n)s more days.",
-            left.days,
+            time_left.days,
         )
-    findings = [(left >= EXPIRY_WARNING, validity)]
+    findings = [(time_left >= EXPIRY_WARNING, validity)]
     if house.sealer.limitation is not None:
         findings.append((False, house.sealer.limitation))
     if house.sealer.is_self_made:

@@ -89,12 +89,12 @@ class SignatureRange:
 
 def find_signatures(data: bytes) -> list[SignatureRange]:
     """Return the byte range of every signature. A range that does not begin at 0 gets ``start=0``."""
-    places = []
+    ranges = []
     for match in _BYTE_RANGE.finditer(data):
         first, start, end, rest = (int(number) for number in match.groups())
-        places.append(SignatureRange(start if first == 0 else 0, end, rest))
+        ranges.append(SignatureRange(start if first == 0 else 0, end, rest))
     # A byte range in a syntax that the pattern does not match still counts as a signature.
-    return places + [SignatureRange(0, 0, 0)] * (data.count(b"/ByteRange") - len(places))
+    return ranges + [SignatureRange(0, 0, 0)] * (data.count(b"/ByteRange") - len(ranges))
 
 
 def check_coverage(data: bytes, place: SignatureRange) -> LazyMessage | None:
@@ -122,9 +122,9 @@ def verify_signature(data: bytes, place: SignatureRange, pinned: PinnedCertifica
     info, signer = _parse_signer(der)
     if not claims_pinned_certificate(data, place, pinned):
         raise SignatureError(msg("The file was not signed with the association’s certificate."))
-    ranges = data[: place.start] + data[place.end : place.end + place.rest]
+    signed_bytes = data[: place.start] + data[place.end : place.end + place.rest]
     try:
-        _check_attributes(signer, sha256(ranges).digest(), pinned)
+        _check_attributes(signer, sha256(signed_bytes).digest(), pinned)
         _check_key(signer, pinned)
         _check_encoding(der, info, signer, pinned)
         return _read_timestamp(signer)
@@ -150,10 +150,10 @@ def extract_certificates(data: bytes) -> str:
     Use this only for registered files: the certificates in any other file prove nothing. Raise
     `SignatureError` unless there is exactly one readable signature.
     """
-    places = find_signatures(data)
-    if len(places) != 1:
+    ranges = find_signatures(data)
+    if len(ranges) != 1:
         raise SignatureError(msg("The signature must have exactly one signer."))
-    info, _ = _parse_signer(_extract_cms(data, places[0]))
+    info, _ = _parse_signer(_extract_cms(data, ranges[0]))
     return "".join(pem.armor("CERTIFICATE", der).decode() for der in _list_certificates(info))
 
 
@@ -170,10 +170,10 @@ def _is_ca(der: bytes) -> bool:
     return constraints.value.ca
 
 
-def _extract_cms(data: bytes, place: SignatureRange) -> bytes:
+def _extract_cms(data: bytes, byte_range: SignatureRange) -> bytes:
     """Return the CMS between the signed ranges. Its padding is not signed, so it must be all zeros."""
     try:
-        raw = bytes.fromhex(data[place.start + 1 : place.end - 1].decode("ascii"))
+        raw = bytes.fromhex(data[byte_range.start + 1 : byte_range.end - 1].decode("ascii"))
         content = cms.ContentInfo.load(raw)
         der = bytes(content.dump())
     except (ValueError, TypeError) as error:

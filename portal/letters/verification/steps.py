@@ -67,7 +67,7 @@ LetterRenderer = Callable[[Mapping[str, Any], bytes, Iterable[PdfImage]], bytes]
 
 @dataclass
 class _VerificationContext:
-    """The file being verified and the results of the steps so far."""
+    """The file being verified, its signatures' byte ranges (`places`) and the steps' results so far."""
 
     data: bytes
     digest: str
@@ -122,13 +122,13 @@ def run_file_steps(
     _load_embedded_files(context)
     steps = [_check_signature(context), _check_coverage(context), _check_docmdp(context)]
     steps += [
-        _check_record(context, seal={step.outcome for step in steps}),
+        _check_record(context, seal_outcomes={step.outcome for step in steps}),
         _check_log_proof(context, log_vkey, proof_text),
     ]
-    signed = pinned is not None and any(
-        claims_pinned_certificate(data, place, pinned) for place in context.places
+    claims_seal = pinned is not None and any(
+        claims_pinned_certificate(data, byte_range, pinned) for byte_range in context.places
     )
-    return steps, context.facts, signed or context.projection is not None or b"(record." in data
+    return steps, context.facts, claims_seal or context.projection is not None or b"(record." in data
 
 
 def _extract_original(data: bytes, digest: str, proof_text: str | None) -> bytes:
@@ -220,7 +220,7 @@ def _check_signature(context: _VerificationContext) -> VerificationStep:
     if context.pinned is None:
         return _impossible_step(name, msg("The association’s certificate is missing or unreadable."))
     try:
-        stamp = verify_signature(context.data, context.places[0], context.pinned)
+        timestamp = verify_signature(context.data, context.places[0], context.pinned)
     except SignatureError as error:
         return _failed_step(name, error.sentence)
     certificate = context.pinned.x509
@@ -229,7 +229,7 @@ def _check_signature(context: _VerificationContext) -> VerificationStep:
         "signer": certificate.subject.rfc4514_string(),
         "fingerprint": context.pinned.fingerprint,
         "signed_at": claimed,
-        "timestamp": stamp,
+        "timestamp": timestamp,
     }
     if claimed is not None and not (
         certificate.not_valid_before_utc <= datetime.fromisoformat(claimed) <= certificate.not_valid_after_utc
@@ -240,10 +240,10 @@ def _check_signature(context: _VerificationContext) -> VerificationStep:
     return _passed_step(name, msg("The file has one signature, created with the association’s key."))
 
 
-def _describe_signature_count(number: int) -> LazyMessage:
-    if number == 0:
+def _describe_signature_count(count: int) -> LazyMessage:
+    if count == 0:
         return msg("The file is not signed.")
-    return msg("The file has %(n)s signatures instead of one.", n=number)
+    return msg("The file has %(n)s signatures instead of one.", n=count)
 
 
 def _check_coverage(context: _VerificationContext) -> VerificationStep:
@@ -281,9 +281,9 @@ def _check_docmdp(context: _VerificationContext) -> VerificationStep:
         return _impossible_step(name, _describe_signature_count(len(context.places)))
     if context.pdf is None:
         return _failed_step(name, msg("The file’s structure cannot be read."))
-    place = context.places[0]
+    byte_range = context.places[0]
     try:
-        problem = context.pdf.seal_problem((0, place.start, place.end, place.rest))
+        problem = context.pdf.seal_problem((0, byte_range.start, byte_range.end, byte_range.rest))
     except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")
     if problem is not None:
@@ -291,11 +291,11 @@ def _check_docmdp(context: _VerificationContext) -> VerificationStep:
     return _passed_step(name, msg("The seal prohibits any change to the document."))
 
 
-def _check_record(context: _VerificationContext, *, seal: set[StepOutcome]) -> VerificationStep:
+def _check_record(context: _VerificationContext, *, seal_outcomes: set[StepOutcome]) -> VerificationStep:
     """Compare the file with a new rendering of its record.
 
     If they differ, a specimen shows whether the file or this installation is at fault. It is not rendered
-    if *seal*, the outcomes of the seal's steps, has a failure: that file is rejected either way.
+    if one of the seal's steps failed (*seal_outcomes*): that file is rejected either way.
     """
     from portal.letters.verification.pdf_reader import PAGES_DIFFER, UnreadablePdfError
     from portal.letters.verification.specimens import SPECIMENS
@@ -308,7 +308,7 @@ def _check_record(context: _VerificationContext, *, seal: set[StepOutcome]) -> V
             name, msg("The embedded record or schedule of works is missing, or other files are embedded.")
         )
     layout = context.projection.get("layout")
-    if seal == {StepOutcome.passed} and isinstance(layout, int) and layout > layouts.CURRENT:
+    if seal_outcomes == {StepOutcome.passed} and isinstance(layout, int) and layout > layouts.CURRENT:
         context.facts["obstacle"] = Obstacle.rendering
         return _impossible_step(
             name, msg("The pages were not compared, because they need a newer version of Rensho.")
@@ -318,8 +318,10 @@ def _check_record(context: _VerificationContext, *, seal: set[StepOutcome]) -> V
         return _failed_step(name, problem)
     try:
         # A forged record can break the layout in any way, so all its errors give the same result.
-        drawn = frozenset(str(image["drawn"]) for image in images.iter_image_refs(context.projection))
-        rendered = context.render(context.projection, context.schedule, context.pdf.read_images(drawn))
+        image_digests = frozenset(str(image["drawn"]) for image in images.iter_image_refs(context.projection))
+        rendered = context.render(
+            context.projection, context.schedule, context.pdf.read_images(image_digests)
+        )
         problem = context.pdf.differs_from(rendered)
     except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")
@@ -329,7 +331,7 @@ def _check_record(context: _VerificationContext, *, seal: set[StepOutcome]) -> V
         problem = _CANNOT_RENDER
     if (
         problem in (PAGES_DIFFER, _CANNOT_RENDER)
-        and StepOutcome.failed not in seal
+        and StepOutcome.failed not in seal_outcomes
         and SPECIMENS.is_changed(layout)
     ):
         context.facts["obstacle"] = Obstacle.rendering
@@ -443,16 +445,16 @@ def _check_log_entry(context: _VerificationContext, data: bytes, verifier: Verif
     return None
 
 
-def _passed_step(name: StepName, sentence: LazyMessage) -> VerificationStep:
-    return VerificationStep(name, StepOutcome.passed, sentence)
+def _passed_step(name: StepName, message: LazyMessage) -> VerificationStep:
+    return VerificationStep(name, StepOutcome.passed, message)
 
 
-def _failed_step(name: StepName, sentence: LazyMessage) -> VerificationStep:
-    return VerificationStep(name, StepOutcome.failed, sentence)
+def _failed_step(name: StepName, message: LazyMessage) -> VerificationStep:
+    return VerificationStep(name, StepOutcome.failed, message)
 
 
-def _impossible_step(name: StepName, sentence: LazyMessage) -> VerificationStep:
-    return VerificationStep(name, StepOutcome.not_possible, sentence)
+def _impossible_step(name: StepName, message: LazyMessage) -> VerificationStep:
+    return VerificationStep(name, StepOutcome.not_possible, message)
 
 
 def format_archive_subject(issue_id: str, number: int) -> str:

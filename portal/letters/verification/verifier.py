@@ -166,9 +166,9 @@ def verify_in_subprocess(
     }
     timeout = wait_seconds or _WAIT_PER_CPU_SECOND * (seconds + 1)
     try:
-        answer = json.loads(_run_sandbox(json.dumps(request).encode(), timeout, sandbox))
-        child = deserialize_verdict(answer["verdict"])
-        steps, facts, is_ours = list(child.steps), dict(child.facts), bool(answer["is_ours"])
+        response = json.loads(_run_sandbox(json.dumps(request).encode(), timeout, sandbox))
+        verdict = deserialize_verdict(response["verdict"])
+        steps, facts, is_ours = list(verdict.steps), dict(verdict.facts), bool(response["is_ours"])
     except (subprocess.SubprocessError, OSError, ValueError, KeyError):
         return _build_unfinished_verdict(digest, size)
     return _build_verdict(digest, register, steps, {**facts, "size": size}, is_ours=is_ours)
@@ -194,9 +194,9 @@ def start_sandbox() -> Iterator[subprocess.Popen[bytes]]:
             process.kill()
 
 
-def _run_sandbox(request: bytes, timeout: float, started: subprocess.Popen[bytes] | None) -> bytes:
+def _run_sandbox(request: bytes, timeout: float, sandbox: subprocess.Popen[bytes] | None) -> bytes:
     """Return the subprocess's response. Raise `subprocess.SubprocessError` if it fails or takes too long."""
-    if started is None:
+    if sandbox is None:
         return subprocess.run(  # noqa: S603 - a constant command
             _SANDBOX_COMMAND,
             input=request,
@@ -206,9 +206,9 @@ def _run_sandbox(request: bytes, timeout: float, started: subprocess.Popen[bytes
             timeout=timeout,
             check=True,
         ).stdout
-    response, _ = started.communicate(request, timeout)
-    if started.returncode:
-        raise subprocess.CalledProcessError(started.returncode, started.args)
+    response, _ = sandbox.communicate(request, timeout)
+    if sandbox.returncode:
+        raise subprocess.CalledProcessError(sandbox.returncode, sandbox.args)
     return response
 
 
@@ -246,20 +246,20 @@ def _build_verdict(
     """Prepend the register step and derive the verdict."""
     entry = register(digest) if register is not None else None
     if register is None:
-        first = VerificationStep(
+        register_step = VerificationStep(
             StepName.register,
             StepOutcome.not_possible,
             msg("The register was not checked (offline verification)."),
         )
     elif entry is None:
-        first = VerificationStep(
+        register_step = VerificationStep(
             StepName.register,
             StepOutcome.failed,
             msg("This file is not in the association’s register."),
         )
     else:
-        first = _build_register_step(entry)
-    all_steps = (first, *steps)
+        register_step = _build_register_step(entry)
+    all_steps = (register_step, *steps)
     facts = {**facts, "sha256": digest}
     is_uncompared = facts.get("obstacle") == Obstacle.rendering and not _any_failed(all_steps)
     if entry is not None and not _any_failed(all_steps) and not is_uncompared:
@@ -287,12 +287,12 @@ def _any_failed(steps: Iterable[VerificationStep]) -> bool:
 
 
 def _build_register_step(entry: RegisteredFile) -> VerificationStep:
-    sentence = msg(
+    message = msg(
         "This file matches %(reference)s (%(edition)s) in the register.",
         reference=entry.reference,
         edition=msg("recipient edition") if entry.edition == "addressee" else msg("public edition"),
     )
-    return VerificationStep(StepName.register, StepOutcome.passed, sentence)
+    return VerificationStep(StepName.register, StepOutcome.passed, message)
 
 
 def _get_registered_status(entry: RegisteredFile) -> VerificationStatus:

@@ -1,4 +1,4 @@
-"""The officer's single action, and the preflight's findings that Status and the issue page show."""
+"""Countersign and issue in one action, and supply the preflight findings to the Status and issue pages."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def issue_of(letter_id: str) -> IssueView | None:
 @route(bp, "/rounds/<round_id>/issue", Permission.countersignature_place, methods=("POST",))
 def countersign_and_issue(round_id: str) -> ResponseReturnValue:
     """Countersign the letter, and issue it if no other signature is needed."""
-    act, form, house = current_actor(), CountersignForm().bind_to(round_id), current_installation()
+    act, form, installation = current_actor(), CountersignForm().bind_to(round_id), current_installation()
     if not form.validate_on_submit():
         return render_countersign_page(act, round_id, form=form)
     try:
@@ -50,7 +50,7 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
             revision_digest=form.revision.data or "",
             frame_digest=form.frame.data or "",
             changes_digest=request.form.get("changes"),
-            house=house,
+            house=installation,
             accept_overdue=bool(request.form.get("accept_overdue")),
         )
     except PortalError as error:
@@ -60,7 +60,7 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
     elif issue.state != IssueState.reserved:
         message = msg("This letter has already been issued.")
     else:
-        issuance.seal_if_quick(act, issue_id=issue.id, house=house)
+        issuance.seal_if_quick(act, issue_id=issue.id, house=installation)
         message = msg("Letter issued. It will be emailed to everyone who was asked to sign.")
         if original := db.read(drafting.get_letter, act, letter_id=issue.letter_id).supplements:
             message, round_id = (

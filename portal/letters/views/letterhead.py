@@ -43,12 +43,12 @@ class LetterheadForm(Form):
     @property
     def uploaded_images(self) -> dict[str, bytes]:
         """The uploaded files, by image name."""
-        return {part: self[part].data.read() for part in letterhead.SIZES if self[part].data}
+        return {name: self[name].data.read() for name in letterhead.SIZES if self[name].data}
 
     @property
     def removed(self) -> frozenset[str]:
         """The names of the images marked for removal."""
-        return frozenset(part for part in letterhead.SIZES if self[f"no_{part}"].data)
+        return frozenset(name for name in letterhead.SIZES if self[f"no_{name}"].data)
 
 
 @route(bp, "/association/letterhead", Permission.association_edit, methods=("GET", "POST"))

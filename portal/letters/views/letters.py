@@ -164,15 +164,15 @@ def _render_issue_page(
         for edition in issue.editions
         if db.read(service.may_read_edition, act, issue_id, edition.edition)
     ]
-    departed, holds = (
+    withdrawn, quorum_holds = (
         db.read(withdrawals.list_withdrawal_details, act, issue_id=issue_id) if act.is_staff else ((), True)
     )
     if act.may(Permission.letter_withdraw) and (
-        later := db.read(service.list_successors, act, issue_id=issue_id)
+        successors := db.read(service.list_successors, act, issue_id=issue_id)
     ):
         form.successor.choices = [
             ("", _l("No replacement")),
-            *((reference, reference) for reference in later),
+            *((reference, reference) for reference in successors),
         ]
     return render_template(
         "letters/show.html",
@@ -181,8 +181,8 @@ def _render_issue_page(
         withdraw=form,
         problems=problems,
         error=error,
-        departed=departed,
-        holds=holds,
+        departed=withdrawn,
+        holds=quorum_holds,
         **(_get_addenda_context(issue_id) if issue.editions else {}),
     )
 
@@ -317,10 +317,10 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
 @public(bp, "/download/<token>")
 def download_by_link(token: str) -> ResponseReturnValue:
     """Download the issued letter with the link that was emailed to a signer who has no account."""
-    house = current_installation()
-    resolve = partial(download_links.resolve_download, house=house)
+    installation = current_installation()
+    resolve = partial(download_links.resolve_download, house=installation)
     name, digest = resolve_link_token(current_actor(), resolve, token)
-    return send_download(house.files.get(digest), name)
+    return send_download(installation.files.get(digest), name)
 
 
 @route(bp, "/issues/<issue_id>/certificate.pdf", Permission.record_read)
@@ -346,15 +346,15 @@ def verify() -> ResponseReturnValue:
     """Verify an uploaded PDF or look up a reference. The upload is used for nothing else."""
     form = VerifyForm()
     lookup = ReferenceForm(request.args)
-    checked = None
+    result = None
     if form.validate_on_submit():
         act = current_actor()
         verification.count_verification(act)
-        checked = verification.check_upload(form.file.data.read(), house=current_installation())
+        result = verification.check_upload(form.file.data.read(), house=current_installation())
     reference = (lookup.reference.data or "").strip().upper()
     entry = verification.look_up_reference(current_actor(), reference) if reference else None
     return render_template(
-        "letters/verify.html", form=form, lookup=lookup, checked=checked, reference=reference, entry=entry
+        "letters/verify.html", form=form, lookup=lookup, checked=result, reference=reference, entry=entry
     ), form.status_code
 
 

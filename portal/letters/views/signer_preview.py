@@ -60,8 +60,8 @@ def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
 def _send_preview(view: RoundView) -> ResponseReturnValue:
     act = current_actor()
     revision = db.fetch(drafting.load_revision, view.revision_id)
-    house = current_installation()
-    zone = db.fetch(members.get_time_zone, house.settings)
+    installation = current_installation()
+    zone = db.fetch(members.get_time_zone, installation.settings)
     roll = db.fetch(signoffs.get_roll, view.id) if "issuers" in view.frame else ()
-    pdf = render_signer_preview(view, revision.document, act.at, house, zone, roll)
+    pdf = render_signer_preview(view, revision.document, act.at, installation, zone, roll)
     return send_download(pdf, f"draft.revision-{view.revision_number}.pdf")
