@@ -115,8 +115,8 @@ def validate_url(url: str, *, loopback: bool = False, plain: bool = False) -> Sp
         host, _port = parts.hostname or "", parts.port
     except ValueError:
         parts, host = urlsplit(""), ""
-    http = parts.scheme == "http" and (plain or (loopback and host in LOOPBACK_HOSTS))
-    if not host or parts.username is not None or not (parts.scheme == "https" or http) or len(url) > 2_000:
+    http_ok = parts.scheme == "http" and (plain or (loopback and host in LOOPBACK_HOSTS))
+    if not host or parts.username is not None or not (parts.scheme == "https" or http_ok) or len(url) > 2_000:
         raise ValidationError(
             [FieldError("url", msg("Enter a URL that starts with https:// and does not include a username."))]
         )
@@ -208,42 +208,42 @@ def open_socket(host: str, port: int, *, reach: EgressPolicy = PUBLIC_ONLY, seco
     raise error
 
 
-def _resolve_host(host: str, port: int, reach: EgressPolicy) -> list[str]:
+def _resolve_host(host: str, port: int, policy: EgressPolicy) -> list[str]:
     """Return the host's IP addresses, alternating between IPv6 and IPv4 (RFC 8305 §4)."""
     address_info = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     families: dict[int, list[str]] = {}
     for family, *_, socket_address in address_info:
         address = str(socket_address[0]).partition("%")[0]
-        if not is_ip_allowed(address, reach):
+        if not is_ip_allowed(address, policy):
             raise AddressNotAllowedError("the name leads to an address that is not public")
         families.setdefault(family, []).append(address)
     return list(dict.fromkeys(filter(None, chain.from_iterable(zip_longest(*families.values())))))
 
 
-def _time_remaining(until: float) -> float:
+def _time_remaining(deadline: float) -> float:
     """Return the seconds until the deadline, or raise `TimeoutError`: a timeout of 0 is non-blocking."""
-    remaining = until - time.monotonic()
+    remaining = deadline - time.monotonic()
     if remaining <= 0:
         raise TimeoutError("the answer took too long")
     return remaining
 
 
 def _connect(
-    parts: SplitResult, reach: EgressPolicy, until: float, tls_context: ssl.SSLContext | None
+    parts: SplitResult, policy: EgressPolicy, deadline: float, tls_context: ssl.SSLContext | None
 ) -> HTTPConnection:
-    """Connect to the URL's host. All steps share the deadline *until*, on the monotonic clock."""
+    """Connect to the URL's host. All steps share the *deadline*, which is on the monotonic clock."""
     host, port = parts.hostname or "", parts.port or (443 if parts.scheme == "https" else 80)
-    plain = open_socket(host, port, reach=reach, seconds=_time_remaining(until))
+    sock = open_socket(host, port, reach=policy, seconds=_time_remaining(deadline))
     if parts.scheme == "http":
         connection = HTTPConnection(host, port)
-        connection.sock = plain
+        connection.sock = sock
         return connection
     try:
-        plain.settimeout(_time_remaining(until))
-        tls = (tls_context or ssl.create_default_context()).wrap_socket(plain, server_hostname=host)
+        sock.settimeout(_time_remaining(deadline))
+        tls = (tls_context or ssl.create_default_context()).wrap_socket(sock, server_hostname=host)
     except OSError:
-        plain.close()
+        sock.close()
         raise
-    secure = HTTPSConnection(host, port)
-    secure.sock = tls
-    return secure
+    tls_connection = HTTPSConnection(host, port)
+    tls_connection.sock = tls
+    return tls_connection

@@ -4,7 +4,8 @@ Each takes a width: `DESKTOP_WIDTH`, or `PHONE_WIDTH`, at which labels go above 
 wrapped or truncated; the chart's data table has the full text.
 
 In the drawing functions, *given* is the data and *said* the chart's title and description. A shape's first
-argument names its style: for example, "plate" is a background for a segment's count.
+argument names its style: for example, "plate" is a background for a segment's count, "on" is a count on
+a solid segment, and `draw_bar` describes the fills.
 """
 
 from __future__ import annotations
@@ -128,11 +129,11 @@ def draw_stacked_bars(
             ChartText(
                 "label",
                 left - 12 if labels_on_left else 0.0,
-                label_y + n * CHART_LINE_HEIGHT,
+                label_y + i * CHART_LINE_HEIGHT,
                 line,
                 "end" if labels_on_left else "start",
             )
-            for n, line in enumerate(lines)
+            for i, line in enumerate(lines)
         ]
         y += 0.0 if labels_on_left else len(lines) * CHART_LINE_HEIGHT + 2
         shapes += _draw_stack(stack, left, y, width - left - total_label_width, max_total, bar_height)
@@ -185,14 +186,14 @@ def bin_by_year(
 ) -> tuple[tuple[tuple[int, int], ...], dict[str, tuple[tuple[int, ...], int]]]:
     """Return the year bins and, for each label, the count per bin and the count with no year."""
     bins = get_year_bins(
-        year for years in counts.values() for year, n in years.items() if year is not None and n
+        year for years in counts.values() for year, count in years.items() if year is not None and count
     )
     rows = {}
     for label, years in counts.items():
         totals: Counter[int] = Counter()
-        for year, n in years.items():
-            if year is not None and n:
-                totals[(year - bins[0][0]) // (bins[0][1] - bins[0][0] + 1)] += n
+        for year, count in years.items():
+            if year is not None and count:
+                totals[(year - bins[0][0]) // (bins[0][1] - bins[0][0] + 1)] += count
         rows[label] = tuple(totals[index] for index in range(len(bins))), years.get(None, 0)
     return bins, rows
 
@@ -218,7 +219,7 @@ def draw_year_histograms(
     unknown_width = estimate_text_width(unknown) + 8 if has_unknown else 0.0
     available = width - left
     bin_width = min((available - unknown_width) / len(bins), 64.0) if bins else 0.0
-    max_count = max((n for row, undated in rows.values() for n in (*row, undated)), default=0) or 1
+    max_count = max((count for row, undated in rows.values() for count in (*row, undated)), default=0) or 1
     shapes: list[Shape] = []
     y = 0.0
     for label, (row, undated) in rows.items():
@@ -235,15 +236,15 @@ def draw_year_histograms(
             ChartText(
                 "label",
                 left - 12 if labels_on_left else 0.0,
-                label_y + n * CHART_LINE_HEIGHT,
+                label_y + i * CHART_LINE_HEIGHT,
                 line,
                 "end" if labels_on_left else "start",
             )
-            for n, line in enumerate(lines)
+            for i, line in enumerate(lines)
         ]
-        for index, n in enumerate((*row, undated)[:column_count] if has_unknown else row):
+        for index, count in enumerate((*row, undated)[:column_count] if has_unknown else row):
             column_x = left + index * bin_width if index < len(bins) else left + len(bins) * bin_width + 8
-            shapes += _draw_column(n, column_x, axis_y, (bin_width or 40.0) * 0.8, max_count, width)
+            shapes += _draw_column(count, column_x, axis_y, (bin_width or 40.0) * 0.8, max_count, width)
         shapes.append(
             Polyline("axis", (((left, axis_y), (left + len(bins) * bin_width + unknown_width, axis_y)),))
         )

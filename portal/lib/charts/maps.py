@@ -55,17 +55,21 @@ def draw_world_map(
     counts are shown wherever they fit. Phones get a separate set of larger labels.
     """
     world = _load_world()
-    most = max(works.values(), default=1) or 1
+    max_count = max(works.values(), default=1) or 1
     shapes: list[Shape] = [SvgPath("land", world["land"])]
     for shade in (1, 2, 3):
-        codes = [code for code in sorted(works) if works[code] and _get_shade(works[code], most) == shade]
+        codes = [
+            code for code in sorted(works) if works[code] and _get_shade(works[code], max_count) == shade
+        ]
         data = "".join(map(_territory_path, codes))
         shapes += [SvgPath(f"land-{shade}", data)] if data else []
-    based = sorted((code for code in members if members[code] and is_on_map(code)), key=lambda c: -members[c])
-    shapes += [ChartDot("based", *_get_position(code), 10) for code in sorted(based[:MAX_RINGS])]
-    rings = [(x - 12, y - 12, x + 12, y + 12) for x, y in map(_get_position, based[:MAX_RINGS])]
-    for variant, (size, number) in MAP_LABEL_VARIANTS.items():
-        shapes += _place_count_labels(works, variant, size, rings)[:number]
+    member_codes = sorted(
+        (code for code in members if members[code] and is_on_map(code)), key=lambda c: -members[c]
+    )
+    shapes += [ChartDot("based", *_get_position(code), 10) for code in sorted(member_codes[:MAX_RINGS])]
+    rings = [(x - 12, y - 12, x + 12, y + 12) for x, y in map(_get_position, member_codes[:MAX_RINGS])]
+    for variant, (size, max_labels) in MAP_LABEL_VARIANTS.items():
+        shapes += _place_count_labels(works, variant, size, rings)[:max_labels]
     return ChartDrawing(said, world["width"], world["height"], tuple(shapes))
 
 
@@ -79,9 +83,9 @@ def _territory_path(code: str) -> str:
     return data
 
 
-def _get_shade(n: int, most: int) -> int:
-    """Return shade 1 (up to a ninth of *most*), 2 (up to four ninths) or 3."""
-    return 1 if n * 9 <= most else 2 if n * 9 <= most * 4 else 3
+def _get_shade(count: int, max_count: int) -> int:
+    """Return shade 1 (up to a ninth of *max_count*), 2 (up to four ninths) or 3."""
+    return 1 if count * 9 <= max_count else 2 if count * 9 <= max_count * 4 else 3
 
 
 def _get_position(code: str) -> tuple[float, float]:

@@ -87,7 +87,10 @@ Shape = Polyline | ChartRect | ChartDot | ChartText | SvgPath
 
 @dataclass(frozen=True)
 class ChartDrawing:
-    """A chart: its shapes in drawing order, on a canvas of this width and height."""
+    """A chart: its shapes in drawing order, on a canvas of this width and height.
+
+    `said` holds its title and description.
+    """
 
     said: ChartLabels
     width: float
@@ -145,11 +148,11 @@ def wrap_label(text: str, width: float, most: int, size: float = CHART_FONT_SIZE
     ):
         return tuple(languages)
     for share in (0.6, 0.7, 0.8, 0.9):
-        even = _break_lines(text, width * share, size)
-        if len(even) == len(lines) and all(
-            estimate_text_width(line.rstrip(), size) <= width for line in even
+        balanced = _break_lines(text, width * share, size)
+        if len(balanced) == len(lines) and all(
+            estimate_text_width(line.rstrip(), size) <= width for line in balanced
         ):
-            lines = even
+            lines = balanced
             break
     if len(lines) > most:
         lines = [*lines[: most - 1], "".join(lines[most - 1 :])]
@@ -177,24 +180,24 @@ _NO_LINE_START = frozenset(
 def _split_at_breaks(text: str) -> list[str]:
     """Split *text* at its line break opportunities: after spaces and around full-width characters."""
     pieces: list[str] = []
-    joined = True
+    in_word = True
     for char in text:
-        wide = unicodedata.east_asian_width(char) in "WF"
-        clings = char in _NO_LINE_START or unicodedata.category(char).startswith("M") or char == " "
-        opens = bool(pieces) and pieces[-1][-1] in "「『（【〔〈《(["
-        if pieces and (clings or opens or (joined and not wide)):
+        is_wide = unicodedata.east_asian_width(char) in "WF"
+        no_break_before = char in _NO_LINE_START or unicodedata.category(char).startswith("M") or char == " "
+        after_bracket = bool(pieces) and pieces[-1][-1] in "「『（【〔〈《(["
+        if pieces and (no_break_before or after_bracket or (in_word and not is_wide)):
             pieces[-1] += char
         else:
             pieces.append(char)
-        joined = not wide and char != " "
+        in_word = not is_wide and char != " "
     return pieces
 
 
 def get_label_bounds(label: ChartText) -> Area:
     """Estimate the bounding box of a label."""
-    wide = estimate_text_width(label.text, label.size)
-    left = {"start": label.x, "middle": label.x - wide / 2, "end": label.x - wide}[label.anchor]
-    return left, label.y - label.size * 0.85, left + wide, label.y + label.size * 0.25
+    width = estimate_text_width(label.text, label.size)
+    left = {"start": label.x, "middle": label.x - width / 2, "end": label.x - width}[label.anchor]
+    return left, label.y - label.size * 0.85, left + width, label.y + label.size * 0.25
 
 
 def areas_overlap(one: Area, other: Area) -> bool:
@@ -236,14 +239,14 @@ def _hatch_lines(
     x: float, y: float, width: float, height: float, gap: float
 ) -> tuple[tuple[Point, ...], ...]:
     """Return diagonal lines *gap* apart within a rectangle. Unlike an SVG pattern, they need no id."""
-    parts = []
-    at = gap
-    while at < width + height:
-        start = (x + min(at, width), y + max(0.0, at - width))
-        end = (x + max(0.0, at - height), y + min(at, height))
-        parts.append((start, end))
-        at += gap
-    return tuple(parts)
+    lines = []
+    offset = gap
+    while offset < width + height:
+        start = (x + min(offset, width), y + max(0.0, offset - width))
+        end = (x + max(0.0, offset - height), y + min(offset, height))
+        lines.append((start, end))
+        offset += gap
+    return tuple(lines)
 
 
 def draw_legend(entries: Sequence[tuple[str, str]], width: float) -> tuple[tuple[Shape, ...], float]:
@@ -266,10 +269,10 @@ def draw_legend(entries: Sequence[tuple[str, str]], width: float) -> tuple[tuple
 
 def get_axis_ticks(top: int, most: int = 4) -> tuple[int, ...]:
     """Return integer axis ticks from 0 to at least *top*, in at most *most* equal steps."""
-    size = 1
+    magnitude = 1
     while True:
         for factor in (1, 2, 3, 4, 5):
-            step = factor * size
+            step = factor * magnitude
             if -(-top // step) <= most:
                 return tuple(range(0, max(-(-top // step), 1) * step + 1, step))
-        size *= 10
+        magnitude *= 10

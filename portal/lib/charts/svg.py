@@ -22,9 +22,9 @@ def render_svg(picture: ChartDrawing, variant: str = "") -> str:
     """Return the chart as an ``<svg>`` element. *variant* ("wide", "narrow") varies its ids and class."""
     labels = picture.said
     name = f"{labels.name}-{variant}" if variant else labels.name
-    kind = f"chart-{variant}" if variant else "chart-all"
+    css_class = f"chart-{variant}" if variant else "chart-all"
     return (
-        f'<svg class="chart-picture {kind}" viewBox="0 0 {_num(picture.width)} {_num(picture.height)}"'
+        f'<svg class="chart-picture {css_class}" viewBox="0 0 {_num(picture.width)} {_num(picture.height)}"'
         f' width="{_num(picture.width)}" height="{_num(picture.height)}"'
         f' font-size="{_num(CHART_FONT_SIZE)}" role="img"'
         f' xmlns="http://www.w3.org/2000/svg" aria-labelledby="{name}-title"'
@@ -65,17 +65,17 @@ def _path_data(line: Polyline) -> str:
 def _encode_points(points: Sequence[Point]) -> str:
     """Encode points as path data, using H and V for straight steps because they are shorter than L."""
     x, y = (_num(value) for value in points[0])
-    out = [f"M{x} {y}"]
+    commands = [f"M{x} {y}"]
     for point in points[1:]:
         next_x, next_y = (_num(value) for value in point)
         if next_y == y:
-            out.append(f"H{next_x}")
+            commands.append(f"H{next_x}")
         elif next_x == x:
-            out.append(f"V{next_y}")
+            commands.append(f"V{next_y}")
         else:
-            out.append(f"L{next_x} {next_y}")
+            commands.append(f"L{next_x} {next_y}")
         x, y = next_x, next_y
-    return "".join(out)
+    return "".join(commands)
 
 
 def _num(value: float) -> str:

@@ -26,10 +26,10 @@ def extract_addresses(cell: str) -> tuple[list[str], str]:
     if not has_address(cell):
         return [], ""
     text = cell.translate(str.maketrans("＜＞（）", "<>()"))
-    found = (unicodedata.normalize("NFKC", address).strip("'") for address in ADDRESS.findall(text))
-    addresses = [re.sub(r"(?i)\?(subject|body)=.*", "", address).rstrip(".。") for address in found]
-    rest = ADDRESS.sub("", text)
-    name = _EMPTY_BRACKETS.sub("", rest).strip(" \u3000\"',;、，；")
-    if name and len(addresses) == 1 and not _EMPTY_BRACKETS.search(rest):
+    candidates = (unicodedata.normalize("NFKC", address).strip("'") for address in ADDRESS.findall(text))
+    addresses = [re.sub(r"(?i)\?(subject|body)=.*", "", address).rstrip(".。") for address in candidates]
+    remainder = ADDRESS.sub("", text)
+    name = _EMPTY_BRACKETS.sub("", remainder).strip(" \u3000\"',;、，；")
+    if name and len(addresses) == 1 and not _EMPTY_BRACKETS.search(remainder):
         return [cell], ""
     return list(dict.fromkeys(addresses)), name

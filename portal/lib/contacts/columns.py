@@ -54,7 +54,7 @@ class ContactMatcher(HeadingMatcher):
     def match_columns(
         self, headings: Sequence[str], above: Sequence[str], samples: Sequence[Sequence[str]]
     ) -> list[list[HeadingMatch]]:
-        """Match the best address and its owner's name, and rank below them the columns that leave doubt."""
+        """Match the best address and its owner's name, and rank other plausible columns below them."""
         matches = super().match_columns(headings, above, samples)
         company = self.schema.default_order[0]
         has_company = any(match.key == company for column in matches for match in column)
@@ -77,13 +77,13 @@ class ContactMatcher(HeadingMatcher):
             elif best.key == company and all(map(_MEMBERSHIP.fullmatch, values)):
                 matches[position] = []
         if emails:
-            chosen = _choose_columns(names, emails, samples)
+            selected = _choose_columns(names, emails, samples)
             matches = [
                 [match for match in column if match.key != "email" or match.exactness is Exactness.saved]
                 for column in matches
             ]
             for column in (*names, *emails):
-                matches[column.position] = chosen.get(column, [])
+                matches[column.position] = selected.get(column, [])
         return matches
 
 
@@ -102,8 +102,8 @@ def _find_owner(email: _Column, names: Sequence[_Column]) -> Person:
     # A signer's address is never the contact's.
     limit = Person.contact if email.person < Person.unspecified else Person.assistant
     people = [name for name in names if name.person < limit]
-    before = [name.person for name in people if name.position < email.position]
-    return before[-1] if before else people[0].person if people else email.person
+    preceding = [name.person for name in people if name.position < email.position]
+    return preceding[-1] if preceding else people[0].person if people else email.person
 
 
 def _choose_columns(
@@ -112,24 +112,24 @@ def _choose_columns(
     """Return the matches of the chosen columns and of their rivals, which the mapper reports."""
     email = min(emails, key=lambda column: (_find_owner(column, names), column))
     owner = _find_owner(email, names)
-    own: dict[str, _Column] = {}
+    own: dict[str, _Column] = {}  # The owner's best column for each name field.
     for column in sorted(names):
         if column.person is owner or owner is Person.assistant:
             own.setdefault(column.match.key, column)
     if {"name", "given_name", "family_name"} <= own.keys() and own["name"].match.exactness is Exactness.weak:
         del own["name"]  # A display name may be a nickname.
-    last_doubtful = Person.signer if owner is email.person is Person.signer else Person.contact
+    last_rival = Person.signer if owner is email.person is Person.signer else Person.contact
     addresses = set(ADDRESS.findall(" ".join(samples[email.position]).casefold()))
     rival_emails = [
         column
         for column in emails
-        if column.person <= last_doubtful
+        if column.person <= last_rival
         and not addresses.issuperset(ADDRESS.findall(" ".join(samples[column.position]).casefold()))
     ]
     rival_names = [
         column
         for column in names
-        if column.person <= last_doubtful
+        if column.person <= last_rival
         and column.match.exactness < Exactness.weak
         and all(samples[column.position] != samples[other.position] for other in own.values())
     ]

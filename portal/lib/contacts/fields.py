@@ -96,7 +96,7 @@ def _get_codes_by_name() -> dict[str, str]:
     """Return language codes by code and by name in every supported language."""
     codes = _ALIASES | {fold_text(code): code for code in LANGUAGES}
     for code in LANGUAGES:
-        for reader in LANGUAGES:
-            name = Locale.parse(code, sep="-").get_display_name(Locale.parse(reader, sep="-"))
+        for display_language in LANGUAGES:
+            name = Locale.parse(code, sep="-").get_display_name(Locale.parse(display_language, sep="-"))
             codes[fold_text(name or code)] = code
     return codes

@@ -52,7 +52,9 @@ _PARTS: Final = ("email", "given_name", "middle_name", "family_name")
 def find_person(heading: str) -> Person:
     """Return whom *heading* refers to."""
     text = _normalize(heading)
-    return next((person for person, words in _PEOPLE.items() if re.search(words, text)), Person.unspecified)
+    return next(
+        (person for person, pattern in _PEOPLE.items() if re.search(pattern, text)), Person.unspecified
+    )
 
 
 def find_field(heading: str, company: str) -> str | None:
@@ -60,22 +62,22 @@ def find_field(heading: str, company: str) -> str | None:
 
     Every word must be known, so that "Signatory title" and "Company size" name no field.
     """
-    words = [match.lastgroup for match in _WORD.finditer(_REMARK.sub("", _normalize(heading)))]
-    if "unknown" in words:
+    kinds = [match.lastgroup for match in _WORD.finditer(_REMARK.sub("", _normalize(heading)))]
+    if "unknown" in kinds:
         return None
-    if part := next((key for key in _PARTS if key in words), None):
-        return part if part == "email" or {"name", "person", "suffix"} & set(words) else None
+    if part := next((key for key in _PARTS if key in kinds), None):
+        return part if part == "email" or {"name", "person", "suffix"} & set(kinds) else None
     # The subject comes before "of" and otherwise last: "Company of signatory", "Company signatory".
     subject = None
-    for word in words:
-        if word == "of" and subject:
+    for kind in kinds:
+        if kind == "of" and subject:
             break
-        subject = word if word in {"company", "person"} else subject
+        subject = kind if kind in {"company", "person"} else subject
     if subject == "company":
         return company
-    if "name" in words and "suffix" in words:
+    if "name" in kinds and "suffix" in kinds:
         return "given_name"  # 氏名（名）
-    return "name" if subject or "name" in words else None
+    return "name" if subject or "name" in kinds else None
 
 
 def _normalize(heading: str) -> str:

@@ -74,11 +74,11 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
         width = len(fields)
     else:
         order = schema.default_order
-        typed = drop_margin(_get_rows(table.grid), order)
-        is_regular = has_regular_columns(typed, min_rows=2 if isinstance(source, str) else 1)
+        raw_rows = drop_margin(_get_rows(table.grid), order)
+        is_regular = has_regular_columns(raw_rows, min_rows=2 if isinstance(source, str) else 1)
         rows = [
             fit_to_order(row, order, by_comma=line in by_comma, is_regular=is_regular)
-            for line, row in zip(table.grid.lines, typed, strict=True)
+            for line, row in zip(table.grid.lines, raw_rows, strict=True)
         ]
         if choices.header_row is None and choices.columns is None:
             notices += _check_first_row(table.grid)
@@ -92,14 +92,16 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
     report = mapped.build_report(failed=0, notices=notices)
     if isinstance(source, str):
         report = replace(report, file=ReadOptions())
-    numbered = list(zip(grid.lines, rows, strict=True))
-    left_out = {row.line for row in report.skipped} & (grid.hidden | grid.struck)
-    text = format_rows((entry for entry in numbered if entry[0] not in left_out), max_gap=_MAX_BLANK_LINES)
+    numbered_rows = list(zip(grid.lines, rows, strict=True))
+    omitted_lines = {row.line for row in report.skipped} & (grid.hidden | grid.struck)
+    text = format_rows(
+        (entry for entry in numbered_rows if entry[0] not in omitted_lines), max_gap=_MAX_BLANK_LINES
+    )
     if problems := _check_table(rows, mapped):
         partial_rows = read_rows(mapped, (), has_header=has_header)
         return ContactTable((), problems, count_failures(report, len(mapped.lines)), text, partial_rows)
-    is_checked = (bool(table.grid.lengths) or not has_header) and not any(report.fields[width:])
-    too_long = {line for line, row in numbered if is_checked and any(map(str.strip, row[width:]))}
+    check_length = (bool(table.grid.lengths) or not has_header) and not any(report.fields[width:])
+    too_long = {line for line, row in numbered_rows if check_length and any(map(str.strip, row[width:]))}
     return ContactTable(read_rows(mapped, too_long, has_header=has_header), (), report, text)
 
 
@@ -108,9 +110,10 @@ def _open(source: bytes | str, schema: TableSchema, choices: ImportChoices) -> t
     if isinstance(source, str):
         return _split(source, Table(Grid((), ()), ReadOptions()), schema)
     table = open_source(source, schema, choices)
-    filled = [column for column in table.grid.columns if any(column)]
-    if len(filled) == 1 and not choices.file.separator:  # Whole lines in one column are read like a paste.
-        cells = dict(zip(table.grid.lines, filled[0], strict=True))
+    filled_columns = [column for column in table.grid.columns if any(column)]
+    # Whole lines in one column are read like a paste.
+    if len(filled_columns) == 1 and not choices.file.separator:
+        cells = dict(zip(table.grid.lines, filled_columns[0], strict=True))
         text = "\n".join(" ".join(cells.get(line, "").splitlines()) for line in range(1, max(cells) + 1))
         return _split(text, table, schema)
     return table, frozenset(table.grid.lines if table.how.separator == "," else ())
@@ -146,9 +149,11 @@ def _get_rows(grid: Grid) -> list[Sequence[str]]:
 
 def _is_header(report: ImportReport, schema: TableSchema) -> bool:
     """Require clear headings: a person whose address was forgotten must not pass for a header."""
-    known = {key for position, key in enumerate(report.fields) if key and position not in report.guessed}
-    names_required = any(known.intersection(group) for group in schema.required)
-    return (len(known) > 1 or names_required) and not any(map(has_address, report.headings))
+    matched_keys = {
+        key for position, key in enumerate(report.fields) if key and position not in report.guessed
+    }
+    has_required = any(matched_keys.intersection(group) for group in schema.required)
+    return (len(matched_keys) > 1 or has_required) and not any(map(has_address, report.headings))
 
 
 def _check_first_row(grid: Grid) -> list[Notice]:
@@ -167,8 +172,8 @@ def _check_first_row(grid: Grid) -> list[Notice]:
 
 def _check_commas(grid: Grid, repaired: Sequence[Sequence[str]]) -> list[Notice]:
     """Warn if cells were joined into a company's name: one of them may be a person or a job title."""
-    for line, typed, row in zip(grid.lines, _get_rows(grid), repaired, strict=True):
-        if has_guessed_commas(typed, row):
+    for line, raw_row, row in zip(grid.lines, _get_rows(grid), repaired, strict=True):
+        if has_guessed_commas(raw_row, row):
             message = msg(
                 "Line %(line)s has extra commas, so “%(name)s” was read as the company. Check each line that "
                 "has extra commas.",
@@ -203,19 +208,21 @@ def _complete_fields(
     report: ImportReport, rows: Sequence[Sequence[str]], schema: TableSchema, notices: list[Notice]
 ) -> list[str | None]:
     """Return the header's fields, adding an omitted end of the default order and a guess at the company."""
-    named = max(position for position, heading in enumerate(report.headings, 1) if heading or position == 1)
-    mapped = max((position for position, key in enumerate(report.fields, 1) if key), default=0)
-    fields = list(report.fields[: max(named, mapped)])
+    heading_width = max(
+        position for position, heading in enumerate(report.headings, 1) if heading or position == 1
+    )
+    mapped_width = max((position for position, key in enumerate(report.fields, 1) if key), default=0)
+    fields = list(report.fields[: max(heading_width, mapped_width)])
     order = schema.default_order
-    companies = next(group for group in schema.required if order[0] in group)
-    if set(companies).isdisjoint(fields) and (column := _guess_company(report, fields, rows)) is not None:
+    company_keys = next(group for group in schema.required if order[0] in group)
+    if set(company_keys).isdisjoint(fields) and (column := _guess_company(report, fields, rows)) is not None:
         fields[column] = order[0]
         message = msg(
             "The column “%(heading)s” appears to contain company names. Check the column mapping.",
             heading=report.headings[column] or column + 1,
         )
         notices.append(Notice("guessed-column", message))
-    if fields and fields[0] in companies and fields[1:] == list(order[1 : len(fields)]):
+    if fields and fields[0] in company_keys and fields[1:] == list(order[1 : len(fields)]):
         fields += order[len(fields) : max(map(len, rows), default=0)]
     return fields
 
@@ -223,13 +230,13 @@ def _complete_fields(
 def _guess_company(
     report: ImportReport, fields: Sequence[str | None], rows: Sequence[Sequence[str]]
 ) -> int | None:
-    """Return the unused column of words that has the most legal forms, or the first if none has any."""
+    """Return the unused text column that has the most legal forms, or the first if none has any."""
     legal_forms = {}
     for position, key in enumerate(fields):
         values = sample_values([row[position][:200] for row in rows if position < len(row)])
-        is_words = any(not has_address(text) and not _NUMBER_OR_TIME.fullmatch(text) for text in values)
+        has_text = any(not has_address(text) and not _NUMBER_OR_TIME.fullmatch(text) for text in values)
         count = sum(map(has_legal_form, values))
-        if key is None and is_words and (count or not find_field(report.headings[position][:200], "")):
+        if key is None and has_text and (count or not find_field(report.headings[position][:200], "")):
             legal_forms[position] = count
     return max(legal_forms, key=legal_forms.__getitem__, default=None)
 

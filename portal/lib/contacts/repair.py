@@ -71,11 +71,11 @@ def fit_to_order(
             before = [", ".join(before[:end]), *before[end:]]
     if name and len(before) < 2 and len(before) + len(after) < len(order) - 1:
         before = [*(before or [after.pop(0) if after else ""]), name]
-    rest = before + after
-    if name_is_before and len(rest) > column:
-        rest = [cell for cell in rest if cell]
-    rest += [""] * (column - len(rest))
-    return [*rest[:column], ", ".join(addresses), *rest[column:]]
+    other_cells = before + after
+    if name_is_before and len(other_cells) > column:
+        other_cells = [cell for cell in other_cells if cell]
+    other_cells += [""] * (column - len(other_cells))
+    return [*other_cells[:column], ", ".join(addresses), *other_cells[column:]]
 
 
 def has_regular_columns(rows: Iterable[Sequence[str]], *, min_rows: int) -> bool:
@@ -92,11 +92,11 @@ def has_regular_columns(rows: Iterable[Sequence[str]], *, min_rows: int) -> bool
 
 def drop_margin(rows: Sequence[Sequence[str]], order: Sequence[str]) -> Sequence[Sequence[str]]:
     """Remove leading columns that are empty or only number the rows, from a list without a header."""
-    people = [row for row in rows if _find_address(row) is not None]
-    spare = min((_find_address(row) or 0 for row in people), default=0) - order.index("email")
+    person_rows = [row for row in rows if _find_address(row) is not None]
+    max_margin = min((_find_address(row) or 0 for row in person_rows), default=0) - order.index("email")
     margin = 0
-    while margin < spare and all(
-        row[margin].strip(f"().{BULLETS}") in {"", str(number)} for number, row in enumerate(people, 1)
+    while margin < max_margin and all(
+        row[margin].strip(f"().{BULLETS}") in {"", str(number)} for number, row in enumerate(person_rows, 1)
     ):
         margin += 1
     return [row[margin:] if any(row[margin:]) else row for row in rows] if margin else rows

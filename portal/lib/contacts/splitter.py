@@ -39,8 +39,8 @@ def split_lines(text: str) -> Iterator[tuple[int, list[str], bool]]:
     may_have_header = not has_address(text.lstrip().partition("\n")[0])
     for line in _strip_list_markers(_MULTILINE_CELL.sub(_protect_line_breaks, text).split("\n")):
         if line.strip() and not _MARKDOWN_RULE.fullmatch(line):
-            is_cells = may_have_header and not (_MAIL_HEADER.match(line) or ">;" in line)
-            for entry in [line] if is_cells else _split_recipients(line):
+            is_single_row = may_have_header and not (_MAIL_HEADER.match(line) or ">;" in line)
+            for entry in [line] if is_single_row else _split_recipients(line):
                 cells, by_comma = _split_line(entry.replace("\r", " "))
                 if any(cells):
                     yield number, cells, by_comma

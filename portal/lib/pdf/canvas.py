@@ -44,7 +44,10 @@ class _Canvas(Canvas):
 
 
 class PdfCanvas:
-    """A PDF under construction. Call `finish` once to get its bytes."""
+    """A PDF under construction. Call `finish` once to get its bytes.
+
+    ``about`` is the document's metadata, ``ink`` its fonts and ``tags`` its structure tree.
+    """
 
     def __init__(self, about: PdfMetadata, size: tuple[float, float] = A4) -> None:
         self.about = about
@@ -58,7 +61,7 @@ class PdfCanvas:
         self._identity = hashlib.sha256()
         self._attachments: list[PdfAttachment] = []
         self._images: dict[str, PdfImage] = {}
-        self._shown: dict[int, set[str]] = {}
+        self._shown: dict[int, set[str]] = {}  # The digests of the images on each page.
 
     # --- Drawing ---
 
@@ -92,10 +95,10 @@ class PdfCanvas:
     ) -> float:
         """Draw one line of text, aligned to *x* by *align*, and return its width in points."""
         runs = style.runs(text)
-        wide = total_width(runs) * size / 1000
-        left = x - wide if align == "right" else x - wide / 2 if align == "centre" else x
+        width = total_width(runs) * size / 1000
+        left = x - width if align == "right" else x - width / 2 if align == "centre" else x
         self.text(left, y, runs, size, colour=colour)
-        return wide
+        return width
 
     def rule(self, x0: float, y: float, x1: float, *, weight: float = 0.5, colour: Colour = BLACK) -> None:
         """Draw a horizontal rule, tagged as an artifact."""
@@ -121,11 +124,11 @@ class PdfCanvas:
         self._images[key] = picture
         self._shown.setdefault(self.page, set()).add(key)
         top, bottom = part
-        whole = height / (bottom - top)
-        low = y - whole * (1 - bottom)
+        full_height = height / (bottom - top)
+        full_bottom = y - full_height * (1 - bottom)
         clip = f"{x:.2f} {y:.2f} {width:.2f} {height:.2f} re W n"
-        place = f"{width:.2f} 0 0 {whole:.2f} {x:.2f} {low:.2f} cm"
-        self.put(f"q {clip} {place} /P{key[:16]} Do Q")
+        matrix = f"{width:.2f} 0 0 {full_height:.2f} {x:.2f} {full_bottom:.2f} cm"
+        self.put(f"q {clip} {matrix} /P{key[:16]} Do Q")
 
     def draw_figure(
         self, image: PdfImage, box: tuple[float, float, float, float], *, language: str, alternative: str
@@ -180,11 +183,11 @@ class PdfCanvas:
             page.__NoDefault__ = [*page.__NoDefault__, "StructParents", "Tabs"]
             page.Trans = None  # ReportLab would write an empty transition, which PDF/A does not allow.
             page.Contents = document.Reference(PdfStream(deflated, content, packed=False))
-        drawn = {key: document.Reference(image.stream()) for key, image in sorted(self._images.items())}
+        image_refs = {key: document.Reference(image.stream()) for key, image in sorted(self._images.items())}
         for number, keys in self._shown.items():
             page = document.idToObject[f"Page{number}"]
             page.hasImages = True
-            page.XObjects = PDFDictionary({f"P{key[:16]}": drawn[key] for key in sorted(keys)})
+            page.XObjects = PDFDictionary({f"P{key[:16]}": image_refs[key] for key in sorted(keys)})
         self.ink.embed(document)
         self.tags.write(document, len(self._contents))
         write_metadata(document, self.about, self._attachments)

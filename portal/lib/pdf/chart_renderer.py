@@ -78,18 +78,18 @@ def build_chart_block(
     scale = width / picture.width
     height = picture.height * scale
 
-    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        pen = _ChartPen(sheet, style, x, top, scale)
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        pen = _ChartPen(canvas, style, x, top, scale)
         labels = picture.said
-        node = sheet.tags.root.add(
+        node = canvas.tags.root.add(
             "Figure", language=language, alternative=f"{labels.title}. {labels.description}"
         )
         node.box = (x, top - height, x + width, top)
-        with sheet.marked(node):
-            sheet.put("q")
+        with canvas.marked(node):
+            canvas.put("q")
             for shape in picture.shapes:
                 pen.draw(shape)
-            sheet.put("Q")
+            canvas.put("Q")
 
     return DrawingBlock(height, paint, after=after)
 
@@ -141,16 +141,14 @@ class _ChartPen:
         if paint.fill:
             state.append(f"{format_rgb(paint.fill)} rg")
         if paint.stroke:
-            dash = " ".join(f"{float(n) * self.scale:.2f}" for n in paint.dash.split())
+            dash = " ".join(f"{float(length) * self.scale:.2f}" for length in paint.dash.split())
             state.append(f"{format_rgb(paint.stroke)} RG {paint.weight * self.scale:.2f} w [{dash}] 0 d")
-        paints = "B" if paint.fill and paint.stroke else "f" if paint.fill else "S"
-        self.sheet.put(f"{' '.join(state)} {operators} {paints}")
+        paint_operator = "B" if paint.fill and paint.stroke else "f" if paint.fill else "S"
+        self.sheet.put(f"{' '.join(state)} {operators} {paint_operator}")
 
     def _run(self, points: Sequence[Point], *, closed: bool) -> str:
-        placed = [" ".join(self._at(point)) for point in points]
-        return " ".join(
-            [f"{placed[0]} m", *(f"{position} l" for position in placed[1:]), *(["h"] if closed else [])]
-        )
+        coords = [" ".join(self._at(point)) for point in points]
+        return " ".join([f"{coords[0]} m", *(f"{xy} l" for xy in coords[1:]), *(["h"] if closed else [])])
 
     def _circle(self, dot: ChartDot) -> str:
         r, k = dot.radius, dot.radius * _HANDLE

@@ -47,7 +47,7 @@ class FootnoteArea(Generic[NoteT]):
         )
 
     def place_notes(self, notes: Sequence[NoteT], room: float) -> None:
-        """Place *notes* in the page's remaining space, carrying the overflow to the following pages."""
+        """Place *notes* in the page's remaining height (*room*), carrying the overflow to later pages."""
         initial_height = self.height
         for note in notes:
             self._put(note, 0, room - (self.height - initial_height))

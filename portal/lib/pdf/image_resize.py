@@ -56,7 +56,7 @@ def crop_to_ink(data: bytes, most: tuple[int, int]) -> bytes | None:
 
 
 def join_images(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
-    """Return a PNG of *pictures* side by side on white, *height* pixels high and *apart* apart.
+    """Return a PNG of *pictures* side by side on white, *height* pixels high, with gaps of *apart* pixels.
 
     Its width is given by `get_image_row_width`. Pass only the output of `resize_to_jpeg` or `resize_to_png`.
     """
@@ -77,8 +77,8 @@ def join_images(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
 
 
 def get_image_row_width(sizes: Sequence[tuple[int, int]], height: int, apart: int) -> int:
-    """Return the width in pixels of a row of images with these (width, height) *sizes*."""
-    return sum(max(1, round(wide * height / high)) for wide, high in sizes) + apart * (len(sizes) - 1)
+    """Return the pixel width of a row of images with these (width, height) *sizes* and gaps of *apart*."""
+    return sum(max(1, round(src_w * height / src_h)) for src_w, src_h in sizes) + apart * (len(sizes) - 1)
 
 
 def _encode(image: Image.Image, file_format: str, **options: int) -> bytes:
@@ -87,8 +87,8 @@ def _encode(image: Image.Image, file_format: str, **options: int) -> bytes:
     return out.getvalue()
 
 
-def _load_flattened(data: bytes, most: tuple[int, int]) -> Image.Image:
-    """Return the image upright, in RGB on white, and downscaled to fit *most*. It is never enlarged."""
+def _load_flattened(data: bytes, max_size: tuple[int, int]) -> Image.Image:
+    """Return the image upright, in RGB on white, and downscaled to fit *max_size*. It is never enlarged."""
     try:
         with Image.open(io.BytesIO(data), formats=ACCEPTED_IMAGE_FORMATS) as source:
             if source.width * source.height > MAX_IMAGE_PIXELS:
@@ -98,7 +98,7 @@ def _load_flattened(data: bytes, most: tuple[int, int]) -> Image.Image:
         if isinstance(error, UnusableImageError):
             raise
         raise UnusableImageError("it is no picture, or a broken one") from error
-    upright.thumbnail(most, Image.Resampling.LANCZOS)
+    upright.thumbnail(max_size, Image.Resampling.LANCZOS)
     background = Image.new("RGB", upright.size, "white")
     background.paste(upright, mask=upright.getchannel("A"))
     return background
@@ -108,7 +108,7 @@ def _convert_to_rgba(image: Image.Image) -> Image.Image:
     """Convert to 8 bits per channel. Pillow would clip the levels of 16-bit greyscale, not scale them."""
     if not image.mode.startswith("I"):
         return image.convert("RGBA")
-    wide, levels, transparent = image.convert("I"), range(1 << 16), image.info.get("transparency")
-    grey = wide.point([level >> 8 for level in levels], "L")
-    alpha = wide.point([255 * (level != transparent) for level in levels], "L")
+    deep_image, levels, transparent = image.convert("I"), range(1 << 16), image.info.get("transparency")
+    grey = deep_image.point([level >> 8 for level in levels], "L")
+    alpha = deep_image.point([255 * (level != transparent) for level in levels], "L")
     return Image.merge("RGBA", (grey, grey, grey, alpha))
