@@ -124,14 +124,7 @@ def correct_invitation_email(
     binding = step_up_binding_with_input(step_up_binding(ADDRESS_CORRECTION_BINDING, invitation_id), [email])
     row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, binding)
     if address_key(email) == row.email_key:
-        raise ValidationError(
-            [
-                FieldError(
-                    "email",
-                    msg("Enter your colleague’s email address, not the one this invitation was sent to."),
-                )
-            ]
-        )
+        raise ValidationError([FieldError("email", msg("Enter a different email address."))])
     revoke_locked_invitation(session, act, row)
     return create_invitation(
         session,
