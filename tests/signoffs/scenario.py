@@ -61,6 +61,7 @@ class SignoffScenario:
         return self.round
 
     def shown(self, member_id):
+        """Return the digests that the member's signing page would display."""
         submission = self.submissions.get(member_id)
         if submission is not None and submission.state == "returned":
             submission = None
@@ -95,6 +96,7 @@ class SignoffScenario:
         return db.run(supporters.accept_answers, self.staff, round_id=self.round.id, answers=answers)
 
     def carry(self, *who):
+        """Sign for the members with these indexes (default: all), then close the round as carried."""
         for member in who or range(len(self.member_ids)):
             self.sign(member)
         self.round = db.run(signoffs.close_round, self.staff, round_id=self.round.id)
@@ -110,6 +112,7 @@ class SignoffScenario:
         )
 
     def freeze(self):
+        """Freeze the carried round for issue, and return its snapshot."""
         return db.run(signoffs.freeze_for_issue, self.staff, letter_id=self.letter_id)
 
     def publish(self, note="A change.", change=None):
@@ -129,11 +132,13 @@ class SignoffScenario:
         )
 
     def now(self):
+        """Reload and return the current round."""
         self.round = db.read(signoffs.get_round, self.staff, round_id=self.round.id)
         return self.round
 
     @staticmethod
     def at(act, when):
+        """Return the actor at time *when*, with a fresh step-up authentication."""
         return act if when is None else replace(act, at=when, proof=StepUpProof(None, "", when))
 
 

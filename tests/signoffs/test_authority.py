@@ -62,10 +62,10 @@ def renew_authority(scenario, manager, **more):
 
 
 def make_manager(scenario):
-    return make_actor(Role.manager, member_id=scenario.member_ids[0], at=AT, person_id=_person().id)
+    return make_actor(Role.manager, member_id=scenario.member_ids[0], at=AT, person_id=_create_person().id)
 
 
-def _person():
+def _create_person():
     from portal.identity import service as identity
 
     return db.run(
@@ -94,10 +94,10 @@ def test_signoff_still_counts_after_authority_is_withdrawn_and_seat_ends(voting)
     before = receipt.document
     withdraw(voting, get_current_claim(voting))
     db.run(members.end_seat, voting.staff, seat_id=_seat_id(voting))
-    again = db.read(signoffs.get_receipt, voting.staff, signoff_id=receipt.signoff.id)
-    assert again.document == before
-    assert again.document["act"]["evidence"]["person"]["name"] == "Signatory 0"
-    assert again.document["act"]["evidence"]["authority_record"]["verified_by"] == ""
+    reloaded = db.read(signoffs.get_receipt, voting.staff, signoff_id=receipt.signoff.id)
+    assert reloaded.document == before
+    assert reloaded.document["act"]["evidence"]["person"]["name"] == "Signatory 0"
+    assert reloaded.document["act"]["evidence"]["authority_record"]["verified_by"] == ""
     current = db.read(lambda s, act: signoffs.current_signoffs(s, voting.round.id, act.at), voting.staff)
     assert current[voting.member_ids[0]].approves
     assert db.read(lambda s, act: signoffs.get_tally(s, voting.round.id, act.at), voting.staff).approved == 1
@@ -113,9 +113,9 @@ def _seat_id(scenario):
 def test_withdrawn_authority_cannot_sign_or_withdraw(voting):
     """The request's roles were read before the withdrawal, so the transaction must check again."""
     withdraw(voting, get_current_claim(voting))
-    for act in (lambda: voting.sign(0), lambda: voting.withdraw(0)):
+    for attempt in (lambda: voting.sign(0), lambda: voting.withdraw(0)):
         with pytest.raises(Forbidden):
-            act()
+            attempt()
 
 
 def test_expired_authority_cannot_sign(voting):
@@ -137,8 +137,8 @@ def test_signatory_cannot_sign_after_changing_verified_name(voting):
 
 def test_officer_without_authority_cannot_countersign(voting):
     voting.carry(0, 1)
-    (first, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), voting.staff)
-    claim = db.read(members.get_claim, voting.staff, claim_id=first.standing.id)
+    (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), voting.staff)
+    claim = db.read(members.get_claim, voting.staff, claim_id=seat.standing.id)
     withdraw(voting, claim)
     with pytest.raises(Forbidden):
         voting.countersign(0)
@@ -162,11 +162,11 @@ def test_no_concurrent_signoff_is_logged_after_authority_withdrawal(voting):
         lambda: withdraw(voting, claim),
         *(lambda n=n: voting.sign(0, key=f"another-form-{n}") for n in range(4)),
     )
-    placed = [result for result in results if isinstance(result, signoffs.ReceiptView)]
+    receipts = [result for result in results if isinstance(result, signoffs.ReceiptView)]
     assert all(isinstance(result, Forbidden) for result in results if isinstance(result, PortalError))
     with db.get_database().readers() as session:
         kinds = list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
-    assert kinds.count("signoffs:signoff:placed") == len(placed)
+    assert kinds.count("signoffs:signoff:placed") == len(receipts)
     after = kinds[kinds.index("members:authority:withdrawn") :]
     assert "signoffs:signoff:placed" not in after
 
@@ -176,20 +176,20 @@ def test_authority_withdrawal_waits_for_signoff_in_progress(voting, monkeypatch)
     """The sign-off pauses after reading the authority. The seat's lock makes the withdrawal wait."""
     from portal.members.seats import authority
 
-    claim, read, withdrawn = get_current_claim(voting), threading.Event(), threading.Event()
-    views = authority.seat_views
+    claim, has_read, withdrawn = get_current_claim(voting), threading.Event(), threading.Event()
+    seat_views = authority.seat_views
 
     def slow(session, rows):
-        result = views(session, rows)
+        result = seat_views(session, rows)
         if threading.current_thread().name == "signing":
-            read.set()
+            has_read.set()
             withdrawn.wait(1.5)
         return result
 
     monkeypatch.setattr(authority, "seat_views", slow)
     signing = threading.Thread(target=lambda: voting.sign(0), name="signing")
     signing.start()
-    assert read.wait(10)
+    assert has_read.wait(10)
     withdraw(voting, claim)
     withdrawn.set()
     signing.join(20)
@@ -204,7 +204,7 @@ def test_step_up_proof_for_another_round_cannot_sign(voting):
     from portal.core.permissions import Permission
 
     member_id = voting.member_ids[0]
-    stale = StepUpProof(Permission.signoff_place, step_up_binding("another round"), AT)
-    voting.signatories[member_id] = replace(voting.signatories[member_id], proof=stale)
+    proof = StepUpProof(Permission.signoff_place, step_up_binding("another round"), AT)
+    voting.signatories[member_id] = replace(voting.signatories[member_id], proof=proof)
     with pytest.raises(StepUpRequiredError):
         voting.sign(0)

@@ -59,18 +59,18 @@ def test_officer_who_published_opened_or_replied_cannot_countersign(scenario, ac
     current = db.read(
         lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
-    (reserved,) = current.values()
+    (signoff,) = current.values()
     db.run(
         signoffs.answer_reservation,
         staff_officer if action is answers else secretary,
-        reservation_id=reserved.reservation.id,
+        reservation_id=signoff.reservation.id,
         answer="It is soft.",
     )
     scenario.carry(1, 2)
     with pytest.raises(Forbidden, match=message):
         scenario.countersign(0)
-    signing = db.read(signoffs.preview_countersignature, officer, round_id=scenario.round.id)
-    assert message in signing.objection.render("en")
+    preview = db.read(signoffs.preview_countersignature, officer, round_id=scenario.round.id)
+    assert message in preview.objection.render("en")
     assert (
         db.read(signoffs.preview_countersignature, scenario.officers[1], round_id=scenario.round.id).objection
         is None

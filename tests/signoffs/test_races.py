@@ -298,7 +298,7 @@ class LastSecond:
                 return
 
     def jobs(self):
-        scenario, early = self.scenario, actor_at_last_moment(self.scenario.staff)
+        scenario, staff = self.scenario, actor_at_last_moment(self.scenario.staff)
         for member in range(self.members):
             kind = member % 10
             if kind == 0:
@@ -313,7 +313,7 @@ class LastSecond:
 
         def close():
             self.has_read.wait(60)
-            view = db.run(signoffs.close_round, early, round_id=scenario.round.id)
+            view = db.run(signoffs.close_round, staff, round_id=scenario.round.id)
             self.carried.set()
             return view
 
@@ -335,7 +335,7 @@ class LastSecond:
             thread.start()
         for thread in threads[:-5]:
             thread.join(600)
-        time.sleep(0.1)  # staff and officers press once more
+        time.sleep(0.1)  # Let staff and officers retry once more.
         self.over.set()
         for thread in threads[-5:]:
             thread.join(600)
@@ -360,7 +360,7 @@ class LastSecond:
         }
         assert {item.signoff.id for item in self.receipts} == set(
             stored
-        )  # what was acknowledged, and only that
+        )  # Exactly the acknowledged sign-offs are stored.
         for item in self.rejections:  # The only valid reason is that the vote has ended.
             assert "answers are no longer accepted" in str(item), item
         with db.get_database().readers() as session:
@@ -371,9 +371,9 @@ class LastSecond:
         for kind, subject in entries:
             enough = Counter(decisions.values())["approve"] >= NEEDED * self.members
             if kind == "signoffs:signoff:placed":
-                act = stored[subject]
-                assert carried is None or act.decision == "withdraw"  # nobody answers after the vote
-                decisions[act.member_id] = act.decision
+                signoff = stored[subject]
+                assert carried is None or signoff.decision == "withdraw"  # nobody answers after the vote
+                decisions[signoff.member_id] = signoff.decision
             elif kind in {"signoffs:round:carried", "signoffs:round:lapsed"}:
                 verdicts, carried = verdicts + 1, dict(decisions)
                 assert enough == (kind == "signoffs:round:carried")
@@ -383,9 +383,9 @@ class LastSecond:
             elif kind == "signoffs:round:quorum_lost":
                 assert not enough
         assert verdicts == 1
-        counted = db.read(lambda s, a: signoffs.get_tally(s, round_id, a.at), self.scenario.staff)
+        vote_tally = db.read(lambda s, a: signoffs.get_tally(s, round_id, a.at), self.scenario.staff)
         totals = Counter(decisions.values())
-        assert (counted.approved, counted.declined) == (totals["approve"], totals["decline"])
+        assert (vote_tally.approved, vote_tally.declined) == (totals["approve"], totals["decline"])
         return Counter(item.decision.value for item in stored.values())
 
 
@@ -409,12 +409,12 @@ def test_tally_matches_log_when_all_members_sign_in_last_second(database, make_s
     scenario = make_scenario(members)
     ready = time.monotonic()
     race = prepare_last_second(scenario).run()
-    took = time.monotonic() - ready
-    acts = race.check_outcome()
+    seconds = time.monotonic() - ready
+    decisions = race.check_outcome()
     print(
-        f"{members} members on {'SQLite' if database.is_sqlite else 'PostgreSQL'}: {dict(acts)} kept, "
+        f"{members} members on {'SQLite' if database.is_sqlite else 'PostgreSQL'}: {dict(decisions)} kept, "
         f"{len(race.receipts)} acknowledged, {len(race.rejections)} too late, {len(race.signed)} countersigned; "
-        f"{took:.1f} s after {ready - started:.1f} s of preparation"
+        f"{seconds:.1f} s after {ready - started:.1f} s of preparation"
     )
 
 

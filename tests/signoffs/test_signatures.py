@@ -32,6 +32,7 @@ def scenario(database, make_scenario):
 
 
 def draw(background="white", ink="navy", size=(1600, 900)):
+    """Return a PNG image that resembles a handwritten signature."""
     image, out = Image.new("RGBA", size, background), io.BytesIO()
     ImageDraw.Draw(image).line([(200, 500), (500, 300), (700, 550), (1400, 350)], ink, 12)
     image.save(out, "PNG")

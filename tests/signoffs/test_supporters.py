@@ -43,12 +43,12 @@ def test_accepted_supporter_is_listed_but_not_counted(scenario):
     scenario.open()
     scenario.support("Open Reel Guild", "Ink Society")
     assert list_names(scenario) == ["Ink Society", "Open Reel Guild"]
-    count = get_verdict(scenario).tally
-    assert (count.roll, count.approved) == (3, 0)
+    counts = get_verdict(scenario).tally
+    assert (counts.roll, counts.approved) == (3, 0)
     assert len(db.read(members.list_members, scenario.staff, with_left=True)) == 3
 
 
-def test_answer_accepted_as_a_members_counts_once(scenario):
+def test_sign_on_answer_accepted_for_a_member_counts_once(scenario):
     scenario.open()
     member_id = scenario.member_ids[0]
     answer = make_answer("Company 0", scenario.shown(member_id))
@@ -85,8 +85,8 @@ def test_round_without_minimum_needs_one_signature_and_reports_no_milestone(scen
     assert get_verdict(scenario).is_certain
     assert db.read(progress.list_rounds_to_report, scenario.staff) == ()
     db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
-    without = (scenario.round.id, {accepted.member_id}, AT)
-    assert not db.read(lambda session, _act: tally.is_quorum_met_without(session, *without), scenario.staff)
+    args = (scenario.round.id, {accepted.member_id}, AT)
+    assert not db.read(lambda session, _act: tally.is_quorum_met_without(session, *args), scenario.staff)
     void(scenario, accepted)
     assert scenario.now().was_returned
 
@@ -99,7 +99,7 @@ def test_round_without_minimum_lapses_if_nobody_signs(scenario):
 
 def test_new_round_takes_over_the_supporters_whose_signature_was_not_removed(scenario):
     scenario.open()
-    kept, voided = scenario.support("Ink Society", "Open Reel Guild")
+    valid, voided = scenario.support("Ink Society", "Open Reel Guild")
     void(scenario, voided)
     for _ in range(2):  # The supporter is asked again even if it has not answered in between.
         db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="To be revised.")
@@ -107,7 +107,7 @@ def test_new_round_takes_over_the_supporters_whose_signature_was_not_removed(sce
         roll = db.read(
             lambda session, _act: get_roll(session, scenario.round.id, supporters=True), scenario.staff
         )
-        assert [(line.member_id, line.location) for line in roll] == [(kept.member_id, "Lyon, France")]
+        assert [(line.member_id, line.location) for line in roll] == [(valid.member_id, "Lyon, France")]
         assert list_names(scenario) == []
 
 
@@ -142,7 +142,7 @@ def test_staff_cannot_record_an_answer_for_a_supporter(scenario):
         record_answer(scenario, 3, "withdraw")
 
 
-def test_statement_count_does_not_grow_with_accepted_answers(scenario):
+def test_sql_statement_count_does_not_grow_with_accepted_answers(scenario):
     scenario.open()
     counts = []
     for size in (1, 2, 30):  # The first fills the caches.

@@ -66,7 +66,7 @@ def test_long_works_list_is_searched_through_title_index(campaign, monkeypatch):
 
     db.run(
         lambda session, _act: session.execute(sa.delete(TitleIndex)), scenario.staff
-    )  # As older code leaves it.
+    )  # Simulate a list from before the index existed.
     candidates, unindexed = db.read(search, scenario.staff)
     assert (len(candidates), unindexed) == (22, notice)
 

@@ -147,9 +147,9 @@ TYPO_PHRASE = "Yet in response"
 
 def reword_texts(texts: dict[str, str], wording: str) -> dict[str, str]:
     """Return a variant of the texts. *wording* is a character for the subject, plus an optional comma."""
-    letter, comma = wording[0], wording[1:]
+    marker, comma = wording[0], wording[1:]
     return {
-        language: re.sub(r"\A# .*", rf"\g<0> {letter}", text).replace(
+        language: re.sub(r"\A# .*", rf"\g<0> {marker}", text).replace(
             TYPO_PHRASE, f"Yet{comma} in response", 1
         )
         for language, text in texts.items()

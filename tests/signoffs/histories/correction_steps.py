@@ -51,17 +51,17 @@ class CorrectionRules(BaseCampaignMachine):
         until = self.model.now + timedelta(hours=hours)
         expected_errors = {FORBIDDEN} if person == proposer else set()
         expected_errors |= {CONFLICT} if self.model.over(vote) or until > vote.deadline else set()
-        waiting = db.read(corrections.get_pending_correction, self.staff, round_id=round_id)
-        assert waiting is not None
+        pending = db.read(corrections.get_pending_correction, self.staff, round_id=round_id)
+        assert pending is not None
         result = self.attempt(
             expected_errors,
             corrections.confirm_correction,
             self.staff_user(person),
             "signoffs:amendment:joined",
             round_id=round_id,
-            correction_id=waiting.id,
-            shown=waiting.digest,
-            accepted={change.key for change in waiting.findings},
+            correction_id=pending.id,
+            shown=pending.digest,
+            accepted={change.key for change in pending.findings},
             window=timedelta(hours=hours),
         )
         if result:
@@ -82,27 +82,27 @@ class CorrectionRules(BaseCampaignMachine):
     def object_to_correction(self, who: int) -> None:
         """Object to the corrections on behalf of a member."""
         vote, round_id = self.model.votes[-1], self.round_ids[-1]
-        placed = vote.latest_answers().get(who)
-        later = vote.since(placed) if placed else []
-        again = any(who in correction.objected for correction in later)
+        answer = vote.latest_answers().get(who)
+        amendments = vote.since(answer) if answer else []
+        is_repeat = any(who in correction.objected for correction in amendments)
         if who not in vote.roll:
             expected_errors = {NOT_FOUND}
-        elif again:
+        elif is_repeat:
             expected_errors = set()
         else:
-            waits = placed is not None and vote.validity(who, placed, self.model.now) == "waits"
-            may = waits and not self.model.over(vote) and placed.content.decision in APPROVALS
-            expected_errors = set() if may else {CONFLICT, STALE}
+            is_waiting = answer is not None and vote.validity(who, answer, self.model.now) == "waits"
+            is_allowed = is_waiting and not self.model.over(vote) and answer.content.decision in APPROVALS
+            expected_errors = set() if is_allowed else {CONFLICT, STALE}
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
         result = self.attempt(
             expected_errors,
             objections.object_to_amendments,
             self.of(who),
-            "" if again else "signoffs:amendment:objected",
+            "" if is_repeat else "signoffs:amendment:objected",
             round_id=round_id,
             shown=view.revision_digest,
         )
-        if result and not again:
-            for correction in later:
+        if result and not is_repeat:
+            for correction in amendments:
                 if self.model.now < correction.until:
                     correction.objected.add(who)

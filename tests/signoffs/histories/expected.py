@@ -106,8 +106,8 @@ class CampaignModel:
             return {NOT_FOUND}
         if part == "left":
             on_roll = any(vote.state == "open" and who in vote.roll for vote in self.votes)
-            behind = any(self.would_be_issued_for(vote, who) for vote in self.votes)
-            return {CONFLICT} if before != "joined" or on_roll or behind else set()
+            is_signatory = any(self.would_be_issued_for(vote, who) for vote in self.votes)
+            return {CONFLICT} if before != "joined" or on_roll or is_signatory else set()
         allowed = {
             "invited": {"joined", "declined"},
             "declined": {"joined", "declined"},
@@ -117,9 +117,11 @@ class CampaignModel:
 
     def would_be_issued_for(self, vote: RoundModel, who: int) -> bool:
         """Return True if a carried, unnumbered letter would be issued with the member's approval."""
-        alive = vote.state == "carried" and vote.countersigning != "refused" and not self.is_superseded(vote)
+        is_issuable = (
+            vote.state == "carried" and vote.countersigning != "refused" and not self.is_superseded(vote)
+        )
         answer = vote.counted_answers(self.now).get(who)
-        return alive and not vote.frozen and answer is not None and answer.content.decision in APPROVALS
+        return is_issuable and not vote.frozen and answer is not None and answer.content.decision in APPROVALS
 
     def errors_for_list(self, who: int, step: str) -> set[str]:
         company = self.companies[who]
@@ -168,7 +170,7 @@ class CampaignModel:
 
     def errors_for_opening(self, rule: dict[str, Any], deadline: datetime) -> set[str]:
         letter_votes = [vote for vote in self.votes if vote.letter == len(self.letters) - 1]
-        taken = any(
+        has_live_round = any(
             vote.state == "open"
             or (
                 vote.state == "carried"
@@ -177,20 +179,20 @@ class CampaignModel:
             )
             for vote in letter_votes
         )
-        best = RoundModel(0, 0, "", rule, self.roll(), deadline, 1, "")
-        best.acts = {
+        best_case = RoundModel(0, 0, "", rule, self.roll(), deadline, 1, "")
+        best_case.acts = {
             who: [ExpectedSignoff(AnswerContent("approve"), DisplayedState(0, "", 0), voter.works, self.now)]
-            for who, voter in best.roll.items()
+            for who, voter in best_case.roll.items()
         }
-        refused = (
-            taken
+        is_rejected = (
+            has_live_round
             or self.letter.abandoned
             or not self.letter.texts
-            or not best.roll
+            or not best_case.roll
             or deadline < self.now + timedelta(hours=1)
-            or not best.reached(self.now)
+            or not best_case.reached(self.now)
         )
-        return {CONFLICT} if refused else set()
+        return {CONFLICT} if is_rejected else set()
 
     def open(self, rule: dict[str, Any], deadline: datetime, officers: int, shows: str) -> None:
         text, wording = self.letter.texts, self.letter.wordings[-1]
@@ -230,21 +232,21 @@ class CampaignModel:
     def sign(
         self, who: int, content: AnswerContent, screen: DisplayedState, heard_at: datetime | None = None
     ) -> None:
-        placed = ExpectedSignoff(content, screen, self.companies[who].works, heard_at or self.now)
-        placed.reservation = "open" if content.decision == "approve_with_reservation" else None
-        placed.heard = heard_at is not None
-        self.votes[screen.vote].acts.setdefault(who, []).append(placed)
+        signoff = ExpectedSignoff(content, screen, self.companies[who].works, heard_at or self.now)
+        signoff.reservation = "open" if content.decision == "approve_with_reservation" else None
+        signoff.heard = heard_at is not None
+        self.votes[screen.vote].acts.setdefault(who, []).append(signoff)
 
     def errors_for_withdrawing(self, vote: RoundModel, who: int) -> set[str]:
         if who not in vote.roll:
             return {NOT_FOUND}
         if vote.frozen:  # The letter does not change; the register records the withdrawal.
             return set() if who in vote.signatories(self.now) and who not in vote.left else {CONFLICT}
-        state, placed = self.state_after_deadline(vote), vote.latest_answers().get(who)
-        if state not in {"open", "carried"} or placed is None:
+        state, answer = self.state_after_deadline(vote), vote.latest_answers().get(who)
+        if state not in {"open", "carried"} or answer is None:
             return {CONFLICT}
         is_final = state == "carried" and vote.countersigning != "refused" and not self.is_superseded(vote)
-        return {CONFLICT} if is_final and placed.content.decision not in APPROVALS else set()
+        return {CONFLICT} if is_final and answer.content.decision not in APPROVALS else set()
 
     def withdraw(self, vote: RoundModel, who: int) -> None:
         if vote.frozen:
@@ -263,8 +265,8 @@ class CampaignModel:
         return {CONFLICT} if signed or over or placed.reservation == "lifted" else set()
 
     def errors_for_lifting(self, vote: RoundModel, who: int, placed: ExpectedSignoff) -> set[str]:
-        answer = vote.latest_answers().get(who) is placed
-        return self.errors_for_reservation_reply(vote, placed) if answer else {CONFLICT}
+        is_latest = vote.latest_answers().get(who) is placed
+        return self.errors_for_reservation_reply(vote, placed) if is_latest else {CONFLICT}
 
     def handle_reservation(self, vote: RoundModel, placed: ExpectedSignoff, state: str) -> None:
         self.close_if_overdue(vote)

@@ -55,14 +55,15 @@ class InvariantChecks:
         return list(self.shared_db.write.exec_driver_sql(query).scalars())
 
     def member(self, who: int) -> str:
+        """Return the id of the member with index *who*."""
         return self.model.companies[who].member_id
 
     def shown(self, session: Session, _act: Actor, who: int) -> DisplayedDigests:
         """Return the digests that the member's sign-off page would display now."""
         view = signoffs.get_round_unchecked(session, self.round_ids[-1])
         submission = works.get_latest_submission(session, self.campaign_id, self.member(who))
-        counts = submission is not None and submission.state != "returned"
-        digest = submission.digest if submission is not None and counts else None
+        is_current = submission is not None and submission.state != "returned"
+        digest = submission.digest if submission is not None and is_current else None
         return DisplayedDigests(view.revision_digest, digest, view.consent_digest, view.frame_digest)
 
     def contents(self, content: AnswerContent) -> dict[str, Any]:
@@ -132,9 +133,9 @@ class InvariantChecks:
     @invariant()
     def portal_matches_model(self) -> None:
         self.steps += 1
-        now = (self.count_log_and_messages(), self.waits, len(self.round_ids))
-        if now != self.last_fingerprint:  # `attempt` has checked that rejected actions change nothing.
-            self.last_fingerprint = now
+        state = (self.count_log_and_messages(), self.waits, len(self.round_ids))
+        if state != self.last_fingerprint:  # `attempt` has checked that rejected actions change nothing.
+            self.last_fingerprint = state
             db.read(self.compare, self.staff)
         self.model.now += timedelta(minutes=1)
 
@@ -143,7 +144,9 @@ class InvariantChecks:
         for number in range(len(self.round_ids))[-1 if self.placed.get(len(self.round_ids) - 1) else -2 :]:
             self.compare_vote(session, act, number)
         issued = [
-            one for one in letters.list_campaign_issues(session, self.campaign_id) if not one.supplements
+            entry
+            for entry in letters.list_campaign_issues(session, self.campaign_id)
+            if not entry.supplements
         ]
         assert {issue.letter_id: issue.id for issue in issued} == self.issues, "not exactly one letter"
         assert len({issue.reference for issue in issued}) == len(issued)
@@ -155,15 +158,15 @@ class InvariantChecks:
     def compare_vote(self, session: Session, act: Actor, number: int) -> None:
         vote, round_id = self.model.votes[number], self.round_ids[number]
         view = signoffs.get_round_unchecked(session, round_id)
-        part = view.countersigning
-        assert (view.state, view.frozen_at is not None, part and part.state) == (
+        countersigning = view.countersigning
+        assert (view.state, view.frozen_at is not None, countersigning and countersigning.state) == (
             vote.state,
             vote.frozen,
             vote.countersigning,
         )
         assert view.superseded == self.model.is_superseded(vote)
-        gone = {signoff.member_id for signoff in signoffs.list_late_withdrawals(session, round_id)}
-        assert gone == {self.member(who) for who in vote.left}
+        withdrawn_ids = {signoff.member_id for signoff in signoffs.list_late_withdrawals(session, round_id)}
+        assert withdrawn_ids == {self.member(who) for who in vote.left}
         # One company, one vote, and only for the current text (invariants 1 and 2).
         current = signoffs.current_signoffs(session, round_id, act.at)
         expected = {
@@ -171,41 +174,41 @@ class InvariantChecks:
         }
         assert {member: signoff.vote_choice for member, signoff in current.items()} == expected
         for signoff in current.values():
-            corrected = signoff.consents is None or signoff.consents.corrections
-            assert signoff.text == view.revision_digest or (view.amendments and corrected)
+            allows_corrections = signoff.consents is None or signoff.consents.corrections
+            assert signoff.text == view.revision_digest or (view.amendments and allows_corrections)
         verdict = signoffs.get_verdict(session, round_id, act.at)
         assert (verdict.reached, verdict.tally.as_json()) == (
             vote.reached(self.model.now),
             vote.tally(self.model.now),
         )
         # Exactly the acknowledged sign-offs are stored (invariant 5).
-        acts = sorted(
+        stored = sorted(
             (signoff.member_id, signoff.sequence, signoff.digest)
             for signoff in signoffs.list_signoff_history(session, round_id)
             if signoff.member_id not in self.supporter_ids
         )
         acknowledged = [(self.member(who), digest) for who, _, digest in self.placed.get(number, [])]
-        assert [(member, digest) for member, _, digest in acts] == sorted(
+        assert [(member, digest) for member, _, digest in stored] == sorted(
             acknowledged, key=lambda entry: entry[0]
         )
 
     def compare_member_view(self, session: Session, who: int) -> None:
         """Check that a member sees only its own rounds and sign-offs, and what the visibility allows."""
-        vote, round_id, me = self.model.votes[-1], self.round_ids[-1], self.of(who)
+        vote, round_id, viewer = self.model.votes[-1], self.round_ids[-1], self.of(who)
         others = [self.member(company) for company in range(COMPANIES) if company != who]
         for signer, _, _ in self.placed.get(len(self.round_ids) - 1, [])[-1:]:
             signoff_id = signoffs.list_signoff_history(session, round_id, self.member(signer))[-1].id
             if signer != who:
                 with pytest.raises(NotFound):
-                    signoffs.get_receipt(session, me, signoff_id=signoff_id)
+                    signoffs.get_receipt(session, viewer, signoff_id=signoff_id)
         if who not in vote.roll:
             with pytest.raises(NotFound):
-                signoffs.get_ballot(session, me, round_id=round_id)
+                signoffs.get_ballot(session, viewer, round_id=round_id)
             return
-        ballot = signoffs.get_ballot(session, me, round_id=round_id)
+        ballot = signoffs.get_ballot(session, viewer, round_id=round_id)
         assert len(ballot.acts) == len(vote.acts.get(who, [])) + (who in vote.left)
         assert (ballot.tally is None) == (vote.shows == "nothing")
         answers = [signoff.content for signoff in vote.counted_answers(self.model.now).values()]
-        public = sum(answer.decision in APPROVALS and answer.naming == "public" for answer in answers)
-        assert len(ballot.names) == (public if vote.shows == "names" else 0)
+        public_count = sum(answer.decision in APPROVALS and answer.naming == "public" for answer in answers)
+        assert len(ballot.names) == (public_count if vote.shows == "names" else 0)
         assert not any(other in repr(ballot) for other in (*others, *self.supporter_ids))

@@ -120,6 +120,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
             self.model.votes[screen.vote].prepared[who] = (person, content, screen)
 
     def place(self, who: int, person: int, content: AnswerContent) -> None:
+        """Submit a sign-off from the page that the member last loaded."""
         screen, shown = self.screens[who]
         key, act = new_id(), self.of(who, person)
         receipt = self.attempt(
@@ -145,13 +146,13 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
 
         Reusing the key for a different answer must be rejected.
         """
-        vote, acts = max(self.placed.items())
-        who, key, digest = acts[which % len(acts)]
+        vote, signoffs_placed = max(self.placed.items())
+        who, key, digest = signoffs_placed[which % len(signoffs_placed)]
         before, answer = self.count_log_and_messages(), self.sent.get(key)  # None for a withdrawal.
         form = {"round_id": self.round_ids[vote], "shown": db.read(self.shown, self.staff, who), "key": key}
         if answer is not None:
-            again = db.run(signoffs.submit_signoff, self.of(who), **form, **self.contents(answer))
-            assert again.digest == digest
+            receipt = db.run(signoffs.submit_signoff, self.of(who), **form, **self.contents(answer))
+            assert receipt.digest == digest
         if answer is None or answer.decision != "abstain":
             with pytest.raises(StaleDataError):
                 db.run(signoffs.submit_signoff, self.of(who), **form, decision="abstain")
@@ -179,18 +180,18 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
     def handle_reservation(self, which: int, lift: bool) -> None:
         """Answer a reservation as staff, or lift it as the member."""
         reservations = self.list_reservations()
-        who, place = reservations[which % len(reservations)]
+        who, index = reservations[which % len(reservations)]
         vote = self.model.votes[-1]
-        placed = vote.acts[who][place]
-        view = db.read(
+        signoff = vote.acts[who][index]
+        history = db.read(
             lambda session, _: signoffs.list_signoff_history(session, self.round_ids[-1], self.member(who)),
             self.staff,
         )
-        reservation = view[place].reservation
+        reservation = history[index].reservation
         assert reservation is not None
         if lift:
             result = self.attempt(
-                self.model.errors_for_lifting(vote, who, placed),
+                self.model.errors_for_lifting(vote, who, signoff),
                 signoffs.lift_reservation,
                 self.of(who),
                 reservation_id=reservation.id,
@@ -198,14 +199,14 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
             )
         else:
             result = self.attempt(
-                self.model.errors_for_reservation_reply(vote, placed),
+                self.model.errors_for_reservation_reply(vote, signoff),
                 signoffs.answer_reservation,
                 self.staff,
                 reservation_id=reservation.id,
                 answer="It is the law's own word.",
             )
         if result:
-            self.model.handle_reservation(vote, placed, "lifted" if lift else "answered")
+            self.model.handle_reservation(vote, signoff, "lifted" if lift else "answered")
 
     # --- Time, closing and issuance ---
 
@@ -285,13 +286,13 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
             letter.issue = step if letter.issue == "reserved" else letter.issue
             self.check_editions(issue_id)
             return
-        use_case, more = (
+        use_case, extra = (
             (letters.publish_issue, {})
             if step == "published"
             else (letters.withdraw_issue, {"reason": "A slip."})
         )
         if self.attempt(
-            self.model.errors_for_issue_step(step), use_case, self.staff, issue_id=issue_id, **more
+            self.model.errors_for_issue_step(step), use_case, self.staff, issue_id=issue_id, **extra
         ):
             letter.issue = step
 

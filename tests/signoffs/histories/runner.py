@@ -43,9 +43,9 @@ class RoundChangeRules(BaseCampaignMachine):
     def restrict_visibility(self, shows: str) -> None:
         """Change the visibility. A less restrictive one is rejected."""
         vote = self.model.votes[-1]
-        more = VISIBILITY_LEVELS.index(shows) < VISIBILITY_LEVELS.index(vote.shows)
+        is_wider = VISIBILITY_LEVELS.index(shows) < VISIBILITY_LEVELS.index(vote.shows)
         result = self.attempt(
-            {CONFLICT} if more or self.model.over(vote) else set(),
+            {CONFLICT} if is_wider or self.model.over(vote) else set(),
             signoffs.restrict_visibility,
             self.staff,
             round_id=self.round_ids[-1],

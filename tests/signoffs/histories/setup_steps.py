@@ -118,6 +118,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
     # --- Helpers ---
 
     def act(self, who: Actor) -> Actor:
+        """Return the actor at the model's current time."""
         return actor_at_time(who, self.model.now)
 
     @property
@@ -129,6 +130,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         return self.act([self.world.staff, self.world.colleague][person])
 
     def of(self, who: int, person: int = 0) -> Actor:
+        """Return the actor of one of member *who*'s two signatories."""
         return self.act(self.world.people[who][person])
 
     def attempt(
@@ -140,14 +142,14 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         of audit log entry that it must then write.
         """
         before, name = self.count_log_and_messages(), use_case.__name__
-        result, refused = None, None
+        result, rejection = None, None
         try:
             result = db.run(use_case, act, **kw)
         except PortalError as error:
-            refused = error
-        self.seen[f"not {name}" if refused else name] += 1
-        if refused is not None:
-            assert refused.code in expected_errors, f"{name} was rejected: {refused.code}, {refused}"
+            rejection = error
+        self.seen[f"not {name}" if rejection else name] += 1
+        if rejection is not None:
+            assert rejection.code in expected_errors, f"{name} was rejected: {rejection.code}, {rejection}"
             assert self.count_log_and_messages() == before, "a rejected action left changes behind"
             return None
         assert not expected_errors, f"{name} was accepted in spite of {expected_errors}"

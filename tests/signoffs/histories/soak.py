@@ -36,8 +36,8 @@ def load_batch_records() -> list[dict[str, object]]:
 
 def run_soak_batch(database: str, number: int, run: Callable[[int], Counter[str]]) -> None:
     """Run seeds until the batch has enough complete histories. *run* returns a seed's action counts."""
-    about = {"code": digest_source(), "database": database, "piece": number}
-    if any(about.items() <= record.items() for record in load_batch_records()):
+    batch_key = {"code": digest_source(), "database": database, "piece": number}
+    if any(batch_key.items() <= record.items() for record in load_batch_records()):
         return
     started, counts = perf_counter(), Counter[str]()
     # Each batch and database has its own seeds.
@@ -47,7 +47,7 @@ def run_soak_batch(database: str, number: int, run: Callable[[int], Counter[str]
             break
     RECORDS_PATH.parent.mkdir(parents=True, exist_ok=True)
     with RECORDS_PATH.open("a") as file:
-        file.write(json.dumps({**about, "seconds": round(perf_counter() - started), **counts}) + "\n")
+        file.write(json.dumps({**batch_key, "seconds": round(perf_counter() - started), **counts}) + "\n")
 
 
 def print_soak_statistics() -> None:

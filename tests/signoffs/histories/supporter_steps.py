@@ -72,9 +72,9 @@ class SupporterRules(BaseCampaignMachine):
         """Return the current letter's applicants in these states."""
         letter = len(self.model.letters) - 1
         return [
-            one
-            for one in self.applicants
-            if one.state in states and self.model.votes[one.vote].letter == letter
+            applicant
+            for applicant in self.applicants
+            if applicant.state in states and self.model.votes[applicant.vote].letter == letter
         ]
 
     @property
@@ -109,11 +109,11 @@ class SupporterRules(BaseCampaignMachine):
         }
         shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
         application = requests.Application(texts, f"chair@guild{number}.example", naming, True, shown)
-        own = requests.submit_request(
+        request_token = requests.submit_request(
             visitor, token=token, application=application, files=self.installation.files
         )
         requests.confirm_request(
-            visitor, token=token, request_token=own, code=read_secret("signoffs/code")["code"]
+            visitor, token=token, request_token=request_token, code=read_secret("signoffs/code")["code"]
         )
         request_id = self.select(SignOnRequest.id, name=texts["name"])
         signoff = self.build_signoff(naming)
@@ -127,14 +127,16 @@ class SupporterRules(BaseCampaignMachine):
     def review_request(self, which: int, decision: str) -> None:
         """Reject a request, or accept it as a supporter or as the answer of the member that it names."""
         pending = self.list_applicants("pending")
-        one, letter_id = pending[which % len(pending)], self.letter_ids[-1]
+        request, letter_id = pending[which % len(pending)], self.letter_ids[-1]
         if decision == "reject":
-            self.attempt(set(), review.reject_requests, self.staff, letter_id=letter_id, request_ids=[one.id])
-            one.state = "rejected"
-        elif one.who is None:
-            self.accept_supporter(one)
+            self.attempt(
+                set(), review.reject_requests, self.staff, letter_id=letter_id, request_ids=[request.id]
+            )
+            request.state = "rejected"
+        elif request.who is None:
+            self.accept_supporter(request)
         else:
-            self.accept_as_member(one, one.who)
+            self.accept_as_member(request, request.who)
 
     @precondition(lambda self: self.takes_requests)
     @rule(naming=_NAMING, who=st.none() | MEMBER_INDEX, decision=_DECISION)
@@ -146,8 +148,10 @@ class SupporterRules(BaseCampaignMachine):
 
     def accept_supporter(self, one: Applicant) -> None:
         vote = self.model.votes[-1]
-        is_begun = vote.signatures or vote.countersigning not in {None, "open"}
-        is_running = vote.state in {"open", "carried"} and not is_begun and not self.model.is_superseded(vote)
+        has_started = vote.signatures or vote.countersigning not in {None, "open"}
+        is_running = (
+            vote.state in {"open", "carried"} and not has_started and not self.model.is_superseded(vote)
+        )
         outcome = self.attempt(
             set() if is_running or self.is_in_force else {CONFLICT},
             review.accept_requests,
@@ -167,11 +171,11 @@ class SupporterRules(BaseCampaignMachine):
 
     def accept_as_member(self, one: Applicant, who: int) -> None:
         vote = self.model.votes[-1]
-        is_refused = (
+        is_rejected = (
             self.model.over(vote) or self.model.two_people or who not in vote.roll or who in vote.acts
         )
         if self.attempt(
-            {CONFLICT} if is_refused else set(),
+            {CONFLICT} if is_rejected else set(),
             review.accept_for_member,
             self.staff,
             "signoffs:signoff:placed",
@@ -184,25 +188,25 @@ class SupporterRules(BaseCampaignMachine):
             self.placed.setdefault(one.vote, []).append((who, row.key, row.digest))
 
     def countersign_and_add(self, one: Applicant) -> None:
-        """Seal a late supporter's signature. The letter shows it only then, and its members stay the same."""
-        issue_id, house = self.issues[self.letter_ids[-1]], self.installation
+        """Seal a late supporter's signature. It appears only then, and the member count is unchanged."""
+        issue_id, installation = self.issues[self.letter_ids[-1]], self.installation
         before = db.read(letters.get_addenda, self.staff, issue_id=issue_id, name="addressee")
         assert one.organisation not in repr(before), "shown before the countersignature"
         round_id = db.run(supplements.get_or_open_round, self.staff, letter_id=self.letter_ids[-1])
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
         for officer in self.world.officers[: view.officers_needed]:
-            added = db.run(
+            supplement = db.run(
                 issuance.countersign_and_issue,
                 self.act(officer),
                 round_id=round_id,
                 revision_digest=view.revision_digest,
                 frame_digest=view.frame_digest,
-                house=house,
+                house=installation,
             )
-        issuance.seal_issue(self.staff, issue_id=added.id, house=house)
+        issuance.seal_issue(self.staff, issue_id=supplement.id, house=installation)
         after = db.read(letters.get_addenda, self.staff, issue_id=issue_id, name="addressee")
         assert (after.total, after.supporter_total) == (before.total, before.supporter_total + 1)
-        self.check_supporters_named(added.id, [one])
+        self.check_supporters_named(supplement.id, [one])
         one.state = "added"
         self.seen["countersign_and_add"] += 1
 
@@ -213,7 +217,7 @@ class SupporterRules(BaseCampaignMachine):
     def answer_as_supporter(self, which: int) -> None:
         """Withdraw a supporter's signature or, if it was asked again, sign the new round."""
         supporters, vote = self.list_applicants("accepted", "asked again"), self.model.votes[-1]
-        one, round_id = supporters[which % len(supporters)], self.round_ids[-1]
+        supporter, round_id = supporters[which % len(supporters)], self.round_ids[-1]
         if (
             vote.frozen
             or self.model.now >= vote.deadline + VALID_AFTER_DEADLINE
@@ -221,15 +225,15 @@ class SupporterRules(BaseCampaignMachine):
         ):
             self.advance()
             return
-        request_id = self.select(SignatureRequest.id, member_id=one.member_id)
+        request_id = self.select(SignatureRequest.id, member_id=supporter.member_id)
         grant = RequestGrant(request_id, round_id, self.campaign_id, self.letter_ids[-1], for_supporter=True)
-        act = replace(self.of(0), member_id=one.member_id, grant=grant)
-        if one.state == "accepted":
+        act = replace(self.of(0), member_id=supporter.member_id, grant=grant)
+        if supporter.state == "accepted":
             is_running = self.model.state_after_deadline(vote) in {"open", "carried"}
             errors = set() if is_running else {CONFLICT}
             if self.attempt(errors, signoffs.withdraw_signoff, act, round_id=round_id, key=new_id()):
                 self.model.close_if_overdue(vote)
-                one.state = "withdrawn"
+                supporter.state = "withdrawn"
                 self.seen["supporter withdrew"] += 1
         elif not self.model.over(vote):
             view, signoff = db.read(signoffs.get_round, act, round_id=round_id), self.build_signoff("public")
@@ -237,26 +241,26 @@ class SupporterRules(BaseCampaignMachine):
             db.run(declare_authority, act, round_id=round_id, title="Chair")
             answer = {"round_id": round_id, "shown": shown, "key": new_id(), **self.contents(signoff.content)}
             self.attempt(set(), signoffs.submit_signoff, act, "signoffs:signoff:placed", **answer)
-            one.state, one.signoff = "accepted", signoff
+            supporter.state, supporter.signoff = "accepted", signoff
             self.seen["supporter signed again"] += 1
 
     def carry_over_applicants(self) -> None:
         """Apply a new round: supporters must sign again, and requests for another text lapse."""
-        for one in self.list_applicants("pending", "accepted", "asked again"):
-            one.vote = len(self.model.votes) - 1
-            if one.state != "pending":
-                one.state = "asked again"
+        for entry in self.list_applicants("pending", "accepted", "asked again"):
+            entry.vote = len(self.model.votes) - 1
+            if entry.state != "pending":
+                entry.state = "asked again"
                 self.seen["supporter asked again"] += 1
                 continue
-            one.state = self.select(SignOnRequest.state, id=one.id)  # Changed terms end a request too.
-            assert one.state == "lapsed" or one.signoff.screen.wording == self.model.votes[-1].wording
+            entry.state = self.select(SignOnRequest.state, id=entry.id)  # Changed terms end a request too.
+            assert entry.state == "lapsed" or entry.signoff.screen.wording == self.model.votes[-1].wording
 
     def advance_supporters(self) -> bool:
         """Take the supporters' next step on the happy path, and return False if there is none."""
         if not self.takes_requests:
             return False
         if self.list_applicants("asked again") and not self.is_in_force:
-            states = [one.state for one in self.list_applicants("accepted", "asked again")]
+            states = [entry.state for entry in self.list_applicants("accepted", "asked again")]
             self.answer_as_supporter(states.index("asked again"))
         elif not self.list_applicants("added" if self.is_in_force else "accepted"):
             self.ask_and_review("public", None, "accept")
@@ -279,10 +283,10 @@ class SupporterRules(BaseCampaignMachine):
         """Return the supporters whose signature is valid for a round's text."""
         vote = self.model.votes[number]
         return [
-            one
-            for one in self.applicants
-            if (one.state, one.vote) == ("accepted", number)
-            and vote.validity(-1, one.signoff, self.model.now) == "counts"
+            applicant
+            for applicant in self.applicants
+            if (applicant.state, applicant.vote) == ("accepted", number)
+            and vote.validity(-1, applicant.signoff, self.model.now) == "counts"
         ]
 
     def compare(self, session: Session, act: Actor) -> None:
@@ -291,10 +295,12 @@ class SupporterRules(BaseCampaignMachine):
             return
         listed = list_supporters(session, act, round_id=self.round_ids[-1])
         expected = self.list_counted(len(self.round_ids) - 1)
-        assert {one.line.member_id for one in listed} == {one.member_id for one in expected}
-        if unaccepted := [one for one in self.applicants if one.state in {"pending", "rejected", "lapsed"}]:
-            texts = [one.signer for one in unaccepted] + [
-                one.organisation for one in unaccepted if one.who is None
+        assert {entry.line.member_id for entry in listed} == {entry.member_id for entry in expected}
+        if unaccepted := [
+            entry for entry in self.applicants if entry.state in {"pending", "rejected", "lapsed"}
+        ]:
+            texts = [entry.signer for entry in unaccepted] + [
+                entry.organisation for entry in unaccepted if entry.who is None
             ]
             for table in _TABLES_WITH_NAMES:
                 rows = self.shared_db.write.exec_driver_sql(f'SELECT * FROM "{table}"')
@@ -311,5 +317,5 @@ class SupporterRules(BaseCampaignMachine):
             _, projection = db.read(letters.get_edition, self.staff, issue_id=issue_id, name=edition)
             assert projection["signatories"].get("supporters_total", 0) == len(signed)
             text = json.dumps(projection)
-            named = [one for one in self.applicants if one.who is None and one.organisation in text]
-            assert named == [one for one in signed if one.signoff.content.naming in allowed], edition
+            named = [entry for entry in self.applicants if entry.who is None and entry.organisation in text]
+            assert named == [entry for entry in signed if entry.signoff.content.naming in allowed], edition

@@ -46,6 +46,7 @@ class ExpectedSignoff:
 
     @property
     def voice(self) -> str | None:
+        """The choice that counts towards the quorum, or None for a withdrawal."""
         if self.content.decision == "approve_with_reservation":
             return "approve" if self.reservation == "lifted" else "reserve"
         return None if self.content.decision == "withdraw" else self.content.decision

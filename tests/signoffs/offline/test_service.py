@@ -128,7 +128,7 @@ def test_offline_answer_counts_only_after_second_person_confirms(voting):
     assert recorded["entered"]["person"] == {"id": voting.staff.person_id, "name": "First"}
     assert recorded["confirmed"]["person"] == {"id": voting.second.person_id, "name": "Second"}
     assert recorded["files"] == [digest_bytes(PDF)]
-    summary = {str(model): text for model, text in summarize_receipt(receipt.document, "en")}
+    summary = {str(label): text for label, text in summarize_receipt(receipt.document, "en")}
     assert summary["Answered by"] == "Hanako Yamada"
     assert summary["Recorded by staff"] == "First, Second"
     # Consents that were not given default to the narrowest choice.
@@ -156,10 +156,10 @@ def test_recording_and_confirming_offline_answer_are_idempotent(voting):
 def test_concurrent_recording_and_confirming_create_one_signoff(voting):
     """Without the lock on the round, each confirmation would find the answer still pending."""
     key = new_id()
-    entry = run_concurrently(*[lambda: record_answer(voting, key=key)] * 6)
-    assert len({result.id for result in entry}) == 1
+    entries = run_concurrently(*[lambda: record_answer(voting, key=key)] * 6)
+    assert len({result.id for result in entries}) == 1
     others = [add_user(f"Other {n}") for n in range(6)]
-    results = run_concurrently(*(lambda act=act: confirm(voting, entry[0], act) for act in others))
+    results = run_concurrently(*(lambda act=act: confirm(voting, entries[0], act) for act in others))
     assert len({result.digest for result in results}) == 1
     assert (count_rows(Signoff), count_rows(OfflineAnswer)) == (1, 1)
     assert len(list_emails("signoffs/recorded")) == 1
@@ -176,9 +176,9 @@ def test_direct_answer_wins_over_concurrent_offline_confirmation(voting):
 
 def test_recorder_cannot_confirm_own_offline_entry(voting):
     entry = record_answer(voting)
-    me = replace(voting.at(voting.staff, LATER), person_name="First")
+    recorder = replace(voting.at(voting.staff, LATER), person_name="First")
     with pytest.raises(Forbidden, match="cannot confirm an answer that you recorded"):
-        confirm(voting, entry, me)
+        confirm(voting, entry, recorder)
     with pytest.raises(
         Forbidden, match="cannot confirm an answer that you recorded"
     ):  # a second account of the same name
@@ -188,12 +188,12 @@ def test_recorder_cannot_confirm_own_offline_entry(voting):
 
 def test_staff_cannot_handle_offline_answer_of_own_company_or_given_by_themselves(voting):
     entry = record_answer(voting)
-    both = add_user("Both")
-    add_user("Both", voting.member_ids[0], (Role.viewer,), both.person_id)
+    dual_user = add_user("Both")
+    add_user("Both", voting.member_ids[0], (Role.viewer,), dual_user.person_id)
     with pytest.raises(Forbidden, match="because you are one of its users"):
-        confirm(voting, entry, both)
+        confirm(voting, entry, dual_user)
     with pytest.raises(Forbidden, match="because you are one of its users"):
-        record_answer(voting, act=both)
+        record_answer(voting, act=dual_user)
     with pytest.raises(Forbidden, match="your own answer"):
         confirm(voting, entry, add_user("hanako yamada"))
 
@@ -242,8 +242,8 @@ def test_offline_answer_older_than_latest_answer_is_rejected(voting):
     voting.withdraw(0, at=AT + timedelta(minutes=90))
     with pytest.raises(Conflict, match="since given another answer"):
         record_answer(voting)
-    heard = OfflineAnswerSource("Hanako Yamada", "Head of Legal", Channel.mail, AT + timedelta(minutes=100))
-    assert confirm(voting, record_answer(voting, heard=heard))
+    source = OfflineAnswerSource("Hanako Yamada", "Head of Legal", Channel.mail, AT + timedelta(minutes=100))
+    assert confirm(voting, record_answer(voting, heard=source))
     with pytest.raises(Conflict, match="since given another answer"):
         record_answer(voting, decision="decline", reason="No.")
 
@@ -350,8 +350,8 @@ def test_offline_answer_stores_given_consents(voting):
 
 
 def test_offline_approval_of_joint_issuer_needs_public_name_and_prints_its_signer(scenario):
-    marked = {"options": campaigns.LetterOptions(), "issuers": scenario.member_ids[:1]}
-    db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, **marked)
+    options = {"options": campaigns.LetterOptions(), "issuers": scenario.member_ids[:1]}
+    db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, **options)
     scenario.open()
     scenario.files, scenario.second = MemoryFileStore(), add_user("Second")
     with pytest.raises(ValidationError) as caught:

@@ -36,18 +36,18 @@ def test_offline_withdrawal_after_closing_blocks_issue_until_confirmed(voting):
     confirm(voting, record_answer(voting))
     voting.carry(1, 2)
     voting.countersign()
-    entered = record_withdrawal(voting, reason="The board objects.")
+    entry = record_withdrawal(voting, reason="The board objects.")
     with pytest.raises(Conflict, match="send back the pending withdrawal"):
         voting.freeze()
     with pytest.raises(Conflict, match="already has a pending withdrawal"):
         record_withdrawal(voting)
     with pytest.raises(Forbidden, match="colleague"):
-        confirm(voting, entered, voting.at(voting.staff, LATER))
+        confirm(voting, entry, voting.at(voting.staff, LATER))
 
-    receipt = confirm(voting, entered)
+    receipt = confirm(voting, entry)
     assert verify_receipt(receipt.document)
     assert receipt.signoff.recorded["entered"]["person"]["name"] == "First"
-    assert confirm(voting, entered).signoff.id == receipt.signoff.id
+    assert confirm(voting, entry).signoff.id == receipt.signoff.id
     assert "legal0@example.example" in dict(list_mail("signoffs/withdrawal_recorded"))
     assert len(list_mail("signoffs/approval_removed")) == 2
     assert {signoff.member_id for signoff in voting.freeze().signoffs} == set(voting.member_ids[1:])
@@ -64,12 +64,12 @@ def test_offline_withdrawal_of_direct_approval_can_break_quorum(voting):
 def test_returned_offline_withdrawal_no_longer_blocks_issue(voting):
     voting.carry()
     voting.countersign()
-    entered = record_withdrawal(voting)
+    entry = record_withdrawal(voting)
     db.run(
         offline.reject_offline_answer,
         voting.second,
-        heard_id=entered.id,
-        shown=entered.digest,
+        heard_id=entry.id,
+        shown=entry.digest,
         reason="Wrong.",
     )
     assert len(voting.freeze().signoffs) == 3
@@ -77,10 +77,10 @@ def test_returned_offline_withdrawal_no_longer_blocks_issue(voting):
 
 def test_later_approval_overrides_offline_withdrawal(voting):
     voting.sign(0)
-    entered = record_withdrawal(voting)
+    entry = record_withdrawal(voting)
     voting.sign(0, at=LATER)
     with pytest.raises(Conflict, match="since"):
-        confirm(voting, entered)
+        confirm(voting, entry)
     with pytest.raises(Conflict, match="since"):
         record_withdrawal(voting)
     voting.carry(1, 2)
@@ -108,12 +108,12 @@ def test_offline_withdrawal_needs_approval_and_evidence(voting):
 
 @pytest.mark.integration
 def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
-    scenario, second = site.scenario, add_user("Second")
+    scenario, colleague = site.scenario, add_user("Second")
     scenario.open(deadline=scenario.staff.at + timedelta(days=14))
     scenario.carry()
-    status = f"/rounds/{scenario.round.id}"
-    path = f"{status}/heard/{scenario.member_ids[0]}/withdrawal"
-    assert path in site.get(scenario.staff, status)
+    status_url = f"/rounds/{scenario.round.id}"
+    path = f"{status_url}/heard/{scenario.member_ids[0]}/withdrawal"
+    assert path in site.get(scenario.staff, status_url)
     assert "the quorum will no longer be met" not in site.get(scenario.staff, path)
     with site.app.test_request_context():
         now = datetime.now(UTC).astimezone(get_user_timezone())
@@ -124,12 +124,12 @@ def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
         "at": f"{now:%Y-%m-%dT%H:%M}",
     }
     site.post(scenario.staff, path, 422, **fields)
-    entered = site.post(
+    entry_url = site.post(
         scenario.staff, path, **fields, files=(io.BytesIO(b"They withdraw."), "note.txt")
     ).location
-    assert "cannot be issued until" in site.get(scenario.officers[0], status)
-    assert "Awaiting confirmation" in site.get(scenario.staff, f"{status}/heard")
-    receipt = site.post(second, f"{entered}/confirm", page=entered).location
-    assert "Staff recorded this answer" in site.get(site.member(0), receipt)
+    assert "cannot be issued until" in site.get(scenario.officers[0], status_url)
+    assert "Awaiting confirmation" in site.get(scenario.staff, f"{status_url}/heard")
+    receipt_url = site.post(colleague, f"{entry_url}/confirm", page=entry_url).location
+    assert "Staff recorded this answer" in site.get(site.member(0), receipt_url)
     assert scenario.member_ids[0] not in get_current_signoffs(scenario)
     assert "no signature to withdraw" in site.get(scenario.staff, path)

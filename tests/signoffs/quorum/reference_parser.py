@@ -88,13 +88,13 @@ class RuleSentenceEvaluator:
         raise AssertionError(f"cannot parse: {self.rest}")
 
     def _share(
-        self, bound: str | None, above: str | None, below: str | None, of: str, weight: str | None
+        self, bound: str | None, numerator: str | None, denominator: str | None, of: str, weight: str | None
     ) -> bool:
         size = (lambda voter: voter[2]) if weight else (lambda _voter: 1)
-        yes, everybody = sum(map(size, self.yes)), sum(map(size, self.of[of]))
+        yes, total = sum(map(size, self.yes)), sum(map(size, self.of[of]))
         if bound is None:
-            return yes == everybody > 0
-        reached, needed = yes * int(below or 1), everybody * int(above or 1)
+            return yes == total > 0
+        reached, needed = yes * int(denominator or 1), total * int(numerator or 1)
         return yes > 0 and (reached > needed if bound == "more than" else reached >= needed)
 
     def _category(self, n: str, category: str) -> bool:

@@ -41,8 +41,8 @@ def unwrap_single_groups(condition):
 @given(RULES)
 def test_every_rule_round_trips_through_builder_form(rule):
     tree = parse_rule_form(to_form_fields(condition_to_tree(rule["condition"])))
-    again = tree_to_rule(tree, rule["abstentions"], rule["reservations"])
-    assert again == {**rule, "condition": unwrap_single_groups(rule["condition"])}
+    rebuilt = tree_to_rule(tree, rule["abstentions"], rule["reservations"])
+    assert rebuilt == {**rule, "condition": unwrap_single_groups(rule["condition"])}
 
 
 @pytest.mark.parametrize("name", ["two thirds", "simple majority", "unanimity"])

@@ -128,13 +128,13 @@ def test_shortfall_of_rule_with_many_alternatives_is_approximated():
 @pytest.mark.parametrize("share", ["1/2", "1/3", "2/3", "3/4", "5/7", "33.3333%"])
 def test_share_threshold_is_exact_for_rolls_up_to_59(share):
     """The smallest sufficient number of approvals meets the rule, and one fewer does not."""
-    part = Fraction(share) if "/" in share else Fraction(333333, 1000000)
+    fraction = Fraction(share) if "/" in share else Fraction(333333, 1000000)
     for bound, size in product(("at_least", "more_than"), range(1, 60)):
         rule, roll = (
             parse_rule({"kind": "share", bound: share}),
             [Voter(f"m{n}", "music") for n in range(size)],
         )
-        enough = (part * size).__floor__() + 1 if bound == "more_than" else (part * size).__ceil__()
+        enough = (fraction * size).__floor__() + 1 if bound == "more_than" else (fraction * size).__ceil__()
         for n, reached in ((enough, True), (enough - 1, False)):
             votes = {f"m{i}": VoteChoice.approve for i in range(n)}
             assert evaluate_quorum(rule, roll, votes).reached is reached, (bound, size, n)

@@ -23,13 +23,13 @@ def test_emailed_receipt_includes_checkpoint_covering_signoff(tmp_path, database
             lambda session, _act: log.find_entry_position(session, SIGNOFF_LOG_KIND, signoff.id),
             scenario.staff,
         )
-    sent = (
+    messages = (
         email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
         for path in tmp_path.glob("outbox/*.eml")
     )
-    (text,) = [
+    (checkpoint,) = [
         next(message.iter_attachments()).get_content()
-        for message in sent
+        for message in messages
         if message["Subject"].startswith("Receipt")
     ]
-    assert verify_checkpoint(text, key.verifier).size > position
+    assert verify_checkpoint(checkpoint, key.verifier).size > position

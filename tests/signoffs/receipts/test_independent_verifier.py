@@ -54,10 +54,10 @@ def verifier_path(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def run_verifier(verifier_path: Path, vkey: str, files: list[Path]) -> list[str]:
     """Run the Go verifier and return its output line for each file."""
-    done = subprocess.run(
+    result = subprocess.run(
         [verifier_path, vkey, *files], capture_output=True, text=True, check=True, timeout=60, env={}
     )
-    return done.stdout.splitlines()
+    return result.stdout.splitlines()
 
 
 @pytest.fixture(scope="session")

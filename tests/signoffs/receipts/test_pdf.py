@@ -44,10 +44,10 @@ def proof(scenario, key):
             "corrections": False,
         },
     )
-    placed = scenario.sign(0, "approve_with_reservation", reservation=RESERVED)
+    receipt = scenario.sign(0, "approve_with_reservation", reservation=RESERVED)
     db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=key)
     document = db.read(
-        service.get_proof_document, scenario.staff, signoff_id=placed.signoff.id, vkey=key.vkey
+        service.get_proof_document, scenario.staff, signoff_id=receipt.signoff.id, vkey=key.vkey
     )
     return json.loads(json.dumps(document))
 
@@ -132,10 +132,10 @@ def test_verify_receipt_command_accepts_pdf_and_rejects_tampered_pdf(proof, key,
 
 
 def test_offline_receipt_omits_staff_authentication_from_signing_authority():
-    proved = {"factors": [{"kind": "password", "at": "2026-11-21T09:00:00.000000Z"}]}
-    evidence = {"authority": "Campaign manager", "signed_in_with": proved["factors"], "proof": proved}
-    own, recorded = {"evidence": evidence}, {"said_by": {"name": "Naoko", "office": "General Counsel"}}
-    assert next(value for _, value in describe_receipt_authority({"act": own}, "en")) == "Campaign manager"
-    assert len(describe_receipt_authority({"act": own}, "en")) == 3
-    rows = describe_receipt_authority({"act": {**own, "recorded": recorded}}, "en")
+    step_up = {"factors": [{"kind": "password", "at": "2026-11-21T09:00:00.000000Z"}]}
+    evidence = {"authority": "Campaign manager", "signed_in_with": step_up["factors"], "proof": step_up}
+    direct, recorded = {"evidence": evidence}, {"said_by": {"name": "Naoko", "office": "General Counsel"}}
+    assert next(value for _, value in describe_receipt_authority({"act": direct}, "en")) == "Campaign manager"
+    assert len(describe_receipt_authority({"act": direct}, "en")) == 3
+    rows = describe_receipt_authority({"act": {**direct, "recorded": recorded}}, "en")
     assert [value for _, value in rows] == ["General Counsel"]

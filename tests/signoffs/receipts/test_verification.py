@@ -49,7 +49,7 @@ def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(scenario, 
 
 
 def test_receipt_proof_is_not_available_to_another_member(scenario, key, logged_signoff):
-    _me, receipt = logged_signoff
+    _signatory, receipt = logged_signoff
     with pytest.raises(NotFound):
         get_proof(scenario, scenario.signatories[scenario.member_ids[2]], receipt.signoff.id, key)
     assert get_proof(scenario, scenario.staff, receipt.signoff.id, key)

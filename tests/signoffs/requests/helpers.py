@@ -25,6 +25,8 @@ def anonymous_actor(**later):
 
 
 def configure(**settings):
+    """Update the association's settings."""
+
     def store(session, _act):
         row = session.get_one(Association, 1)
         row.settings = {**row.settings, **settings}
@@ -59,10 +61,12 @@ def send_request(scenario, email=EMAIL, member=0, *, act=None, use_case=requests
 
 
 def manage(scenario, use_case):
+    """Run *use_case* as staff on the first member's signature request."""
     return db.run(use_case, scenario.staff, round_id=scenario.round.id, member_id=scenario.member_ids[0])
 
 
 def get_code(token, **later):
+    """Request an emailed code for the link, and return it."""
     db.run(requests.send_code, anonymous_actor(**later), token=token)
     return read_secret("signoffs/code")["code"]
 
@@ -73,6 +77,7 @@ def start_code_session(token, **later):
 
 
 def client_with(app, session_grant):
+    """Return a test client that is signed in to this session."""
     client = app.test_client()
     with client.session_transaction() as cookie:
         cookie["_user_id"] = session_grant.token

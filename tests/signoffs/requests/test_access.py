@@ -84,7 +84,7 @@ def test_evidence_describes_requested_signers_authority_as_declared_not_verified
 
 
 def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
-    """The person's own seats, even as administrator, are out of reach."""
+    """The person's own seats, even as administrator, are not accessible."""
     person = create_account()
     db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.administrator])
     session_grant = start_code_session(send_request(vote))
@@ -233,8 +233,8 @@ def test_code_user_gets_password_by_invitation_but_not_by_reset(app, vote):
 
 
 def test_invitation_cannot_take_over_passwordless_account_with_seat(vote):
-    seated = db.read(lambda s, _act: members.list_active_seats(s, vote.member_ids[1]), vote.staff)[0]
-    invitee = {"email": seated.email, "name": "Kana Mori", "roles": [Role.viewer]}
+    seat = db.read(lambda s, _act: members.list_active_seats(s, vote.member_ids[1]), vote.staff)[0]
+    invitee = {"email": seat.email, "name": "Kana Mori", "roles": [Role.viewer]}
     db.run(members.invite_person, vote.staff, **invitee, member_id=vote.member_ids[0])
     token = read_secret("invitation")["path"].rpartition("/")[2]
     with pytest.raises(Conflict, match="Sign in"):
@@ -267,11 +267,11 @@ def test_stale_code_session_needs_new_code_to_withdraw(app, vote):
 def test_forwarded_link_reveals_no_private_data_and_grants_no_access(app, vote):
     token = send_request(vote)
     signoff_id = sign(vote, get_signer_actor(app, vote, token)).signoff.id
-    client, count = app.test_client(), sa.text("SELECT count(*) FROM message")
-    before = db.read(lambda session, _act: session.scalar(count), anonymous_actor())
+    client, count_sql = app.test_client(), sa.text("SELECT count(*) FROM message")
+    before = db.read(lambda session, _act: session.scalar(count_sql), anonymous_actor())
     page = client.get(f"/sign/{token}")
     client.get(f"/sign/{token}/code")
-    assert db.read(lambda session, _act: session.scalar(count), anonymous_actor()) == before
+    assert db.read(lambda session, _act: session.scalar(count_sql), anonymous_actor()) == before
     assert (page.status_code, page.headers["Referrer-Policy"]) == (200, "strict-origin")
     for private in (EMAIL, signoff_id, "General Counsel"):
         assert private not in page.text

@@ -81,8 +81,8 @@ def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
 
 
 def test_staff_need_a_second_factor_at_standard(app, vote):
-    entered = db.run(identity.open_session, anonymous_actor(), person_id=vote.staff.person_id, factors=[])
-    assert client_with(app, entered).get("/members").location.startswith("/account/second-factor")
+    grant = db.run(identity.open_session, anonymous_actor(), person_id=vote.staff.person_id, factors=[])
+    assert client_with(app, grant).get("/members").location.startswith("/account/second-factor")
 
 
 def test_sole_staff_user_confirms_own_correction_at_standard(vote):

@@ -23,7 +23,7 @@ def test_receipt_email_without_link_refers_signer_to_request_email(scenario):
     assert "/signoffs/" not in receipt
 
 
-def test_at_strict_only_enrolled_users_get_the_receipt(scenario):
+def test_unenrolled_signer_gets_no_receipt_email_at_strict(scenario):
     open_vote(scenario, "strict")
     send_request(scenario)
     scenario.sign(0)

@@ -143,7 +143,7 @@ def voting(scenario, monkeypatch):
         line.names["en"]
         for line in db.read(lambda session, act: list_roll_members(session, scenario), scenario.staff)
     ]
-    wanted = [{"member": names[n], "works": [f"作品{n}"]} for n in (0, 1)] + [
+    flagships = [{"member": names[n], "works": [f"作品{n}"]} for n in (0, 1)] + [
         {"member": "Nobody Films", "works": []}
     ]
     real = drafting._to_letter_view
@@ -152,7 +152,7 @@ def voting(scenario, monkeypatch):
         from dataclasses import replace
 
         view = real(session, row)
-        return replace(view, brief={**view.brief, "coalition": {"categories": True, "flagships": wanted}})
+        return replace(view, brief={**view.brief, "coalition": {"categories": True, "flagships": flagships}})
 
     monkeypatch.setattr(drafting, "_to_letter_view", with_coalition)
     scenario.names = names
@@ -210,10 +210,10 @@ def test_coalition_preview_for_member_omits_members_not_named_publicly(voting, n
 
 def test_receipt_omits_other_members_coalition_examples(voting):
     voting.open()
-    signed = voting.sign(0)
-    assert voting.member_ids[1] not in str(signed.document)
-    assert "Work 1" not in str(signed.document)
-    assert verify_receipt(signed.document)
+    receipt = voting.sign(0)
+    assert voting.member_ids[1] not in str(receipt.document)
+    assert "Work 1" not in str(receipt.document)
+    assert verify_receipt(receipt.document)
 
 
 @pytest.mark.parametrize(

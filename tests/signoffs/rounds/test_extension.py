@@ -47,6 +47,7 @@ def list_extensions(scenario):
 
 
 def column(sql):
+    """Return the first column of the query's rows."""
     with db.get_database().readers() as session:
         return list(session.scalars(sa.text(sql)))
 
@@ -220,11 +221,11 @@ def test_demands_due_by_date_are_found_inclusively(scenario):
         extension.find_demands_due_by, scenario.staff, round_id=scenario.round.id, until=DEADLINE.date()
     )
     assert due == {}
-    far = DEADLINE.date() + timedelta(days=900)
-    demands = db.read(extension.find_demands_due_by, scenario.staff, round_id=scenario.round.id, until=far)
+    later = DEADLINE.date() + timedelta(days=900)
+    demands = db.read(extension.find_demands_due_by, scenario.staff, round_id=scenario.round.id, until=later)
     assert demands
-    first = min(demands.values())
+    earliest = min(demands.values())
     on_the_day = db.read(
-        extension.find_demands_due_by, scenario.staff, round_id=scenario.round.id, until=first
+        extension.find_demands_due_by, scenario.staff, round_id=scenario.round.id, until=earliest
     )
-    assert first in on_the_day.values()
+    assert earliest in on_the_day.values()

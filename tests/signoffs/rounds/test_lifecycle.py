@@ -28,6 +28,7 @@ from tests.signoffs.scenario import AT, DEADLINE, DUE, LATER, make_submission
 
 
 def missing(scenario):
+    """Return the messages that describe what the quorum still lacks."""
     return db.read(
         lambda session, act: signoffs.get_verdict(session, scenario.round.id, act.at), scenario.staff
     ).missing
@@ -46,9 +47,9 @@ def test_round_is_opened_signed_closed_countersigned_and_frozen(scenario):
         scenario.freeze()
     assert scenario.countersign(0).state == "open"
     assert scenario.countersign(0).signatures == scenario.countersign(0).signatures  # Idempotent.
-    done = scenario.countersign(1)
-    assert done.state == "complete"
-    assert done.signatures[0].title == {"en": "President", "ja": "代表理事"}
+    countersigning = scenario.countersign(1)
+    assert countersigning.state == "complete"
+    assert countersigning.signatures[0].title == {"en": "President", "ja": "代表理事"}
     frozen = scenario.freeze()
     assert frozen.tally.as_json() == {
         "roll": 3,
@@ -169,9 +170,9 @@ def test_vote_cannot_open_while_another_is_open_or_carried(scenario):
 def test_round_carries_or_lapses_at_deadline_according_to_quorum(scenario):
     scenario.open("2/3")
     scenario.sign(0)
-    late = scenario.at(scenario.staff, DEADLINE)
+    late_actor = scenario.at(scenario.staff, DEADLINE)
     assert signoffs.close_due_rounds(scenario.staff) == 0
-    assert signoffs.close_due_rounds(late) == 1
+    assert signoffs.close_due_rounds(late_actor) == 1
     assert scenario.now().state is RoundState.lapsed
     with pytest.raises(Conflict):
         scenario.sign(1)
@@ -180,7 +181,7 @@ def test_round_carries_or_lapses_at_deadline_according_to_quorum(scenario):
     )
     scenario.sign(0)
     scenario.sign(1)
-    assert signoffs.close_due_rounds(late) == 1
+    assert signoffs.close_due_rounds(late_actor) == 1
     assert scenario.now().state is RoundState.carried
 
 
@@ -453,11 +454,11 @@ def test_ballot_shows_tally_and_names_according_to_visibility(scenario, visibili
 
 @pytest.mark.asvs("2.3.1")
 def test_round_cannot_open_with_invalid_terms_or_discarded_letter(scenario):
-    for kw, word in [
+    for kw, message in [
         ({"deadline": AT + timedelta(minutes=5)}, "at least one hour"),
         ({"rule": "17"}, "cannot be met"),
     ]:
-        with pytest.raises(Conflict, match=word):
+        with pytest.raises(Conflict, match=message):
             scenario.open(**kw)
     with pytest.raises(ValidationError):
         scenario.open({"kind": "must_include", "members": ["nobody"]})

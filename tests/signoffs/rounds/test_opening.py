@@ -73,8 +73,10 @@ def test_round_preview_lists_ineligible_invitees_with_reasons(scenario):
         slug="late",
         contact_email="late@example.example",
     )
-    late = db.run(members.create_member, system_actor(AT), row=row)
-    db.run(campaigns.invite_members, scenario.staff, campaign_id=scenario.campaign_id, member_ids=[late.id])
+    newcomer = db.run(members.create_member, system_actor(AT), row=row)
+    db.run(
+        campaigns.invite_members, scenario.staff, campaign_id=scenario.campaign_id, member_ids=[newcomer.id]
+    )
     preview = get_preview(scenario, "1")
     assert [line.member_id for line in preview.lines] == [third]
     absent = {str(entry.names["en"]): (str(entry.why), entry.reason) for entry in preview.absent}
@@ -114,8 +116,8 @@ def test_round_preview_groups_members_by_time_zone(scenario):
     act = scenario.signatories[scenario.member_ids[0]]
 
     def set_time_zone(session, _act):
-        chosen = {"timezone": "Europe/Paris"}
-        identity.edit_account(session, act, name="Signatory 0", language="en", preferences=chosen)
+        preferences = {"timezone": "Europe/Paris"}
+        identity.edit_account(session, act, name="Signatory 0", language="en", preferences=preferences)
 
     db.run(set_time_zone, act)
     zones = get_preview(scenario).zones
@@ -229,8 +231,8 @@ def test_round_preview_warns_if_separation_of_duties_leaves_too_few_officers(sce
 
 
 def test_round_preview_needs_permission_and_valid_rule(scenario):
-    member = scenario.signatories[scenario.member_ids[0]]
-    for act in (member, replace(scenario.staff, roles=frozenset({Role.auditor}))):
+    signatory = scenario.signatories[scenario.member_ids[0]]
+    for act in (signatory, replace(scenario.staff, roles=frozenset({Role.auditor}))):
         with pytest.raises(Forbidden):
             db.read(signoffs.preview_round, act, letter_id=scenario.letter_id, rule="1", terms=TERMS)
     with pytest.raises(ValidationError):
@@ -241,6 +243,7 @@ def test_round_preview_needs_permission_and_valid_rule(scenario):
 
 
 def path(site):  # noqa: F811
+    """Return the path of the page that opens a round."""
     return f"/drafts/{site.scenario.letter_id}/rounds/new"
 
 
@@ -259,9 +262,9 @@ def read_review_form(page):
         if attributes.get("type") not in {"checkbox", "radio"} or re.search(r"\schecked\b", tag):
             add(attributes["name"], attributes.get("value", ""))
     for name, inner in re.findall(r'<select[^>]*name="([^"]*)"[^>]*>(.*?)</select>', form, re.DOTALL):
-        chosen = re.search(r'<option (?:selected )?value="([^"]*)"(?: selected)?[^>]*>', inner)
+        first_option = re.search(r'<option (?:selected )?value="([^"]*)"(?: selected)?[^>]*>', inner)
         selected = re.search(r'value="([^"]*)" selected|selected value="([^"]*)"', inner)
-        add(name, next(filter(None, selected.groups())) if selected else chosen.group(1))
+        add(name, next(filter(None, selected.groups())) if selected else first_option.group(1))
     return fields
 
 
@@ -314,10 +317,10 @@ def test_open_vote_page_rejects_unreachable_rule(site):  # noqa: F811
 
 
 def test_open_vote_page_accepts_json_rule_and_redisplays_invalid_json(site):  # noqa: F811
-    first = site.get(site.scenario.staff, path(site))
+    start_page = site.get(site.scenario.staff, path(site))
     page = press(
         site,
-        first,
+        start_page,
         own='{"condition": {"kind": "count", "at_least": 2}, "abstentions": "ignored"}',
         check="1",
     )
@@ -325,7 +328,7 @@ def test_open_vote_page_accepts_json_rule_and_redisplays_invalid_json(site):  # 
         "The letter is approved if at least 2 members sign. Abstentions are excluded"
     )
     for text in ("{", "[]", '{"kind": "count", "at_least": "two"}'):
-        page = press(site, first, 422, own=text, open="1")
+        page = press(site, start_page, 422, own=text, open="1")
         assert "These changes have not been applied." in page
         assert re.search(r'<textarea[^>]*id="own"[^>]*>\s*([^<]*)</textarea>', page).group(1).strip() != ""
 
@@ -333,24 +336,24 @@ def test_open_vote_page_accepts_json_rule_and_redisplays_invalid_json(site):  # 
 def test_open_vote_page_requires_review_of_changed_roll_or_rule(site):  # noqa: F811
     page = site.get(site.scenario.staff, path(site))
     remove_member(site.scenario)
-    again = press(site, page, 409, open="1")
-    assert "The eligible members or their details have changed." in again
-    assert read_preview_digests(again)["roll"] != read_preview_digests(page)["roll"]
+    roll_page = press(site, page, 409, open="1")
+    assert "The eligible members or their details have changed." in roll_page
+    assert read_preview_digests(roll_page)["roll"] != read_preview_digests(page)["roll"]
     assert re.findall(
-        r'<th scope="row">(.*?)</th>', again.split("Invited but not eligible</caption>")[1], re.DOTALL
+        r'<th scope="row">(.*?)</th>', roll_page.split("Invited but not eligible</caption>")[1], re.DOTALL
     )[0].count("Changed")
-    changed = press(site, again, 409, open="1", **{"rule.1.at_least": "1/2"})
-    assert "The quorum rule has changed." in changed
-    press(site, changed, 303, open="1")
+    rule_page = press(site, roll_page, 409, open="1", **{"rule.1.at_least": "1/2"})
+    assert "The quorum rule has changed." in rule_page
+    press(site, rule_page, 303, open="1")
 
 
 def test_open_vote_page_reports_changed_roll_on_check_button(site):  # noqa: F811
     """Otherwise the next press would open the vote with a change that nobody had noticed."""
     page = site.get(site.scenario.staff, path(site))
     remove_member(site.scenario)
-    again = press(site, page, 409, check="1")
-    assert "The eligible members or their details have changed." in again
-    assert "The quorum rule has changed." not in press(site, again, check="1", **{"rule.1.at_least": "1/2"})
+    review = press(site, page, 409, check="1")
+    assert "The eligible members or their details have changed." in review
+    assert "The quorum rule has changed." not in press(site, review, check="1", **{"rule.1.at_least": "1/2"})
 
 
 def test_open_vote_page_simulates_approvals_without_creating_round(site):  # noqa: F811
@@ -398,14 +401,14 @@ def test_simulating_approvals_is_staff_only_and_changes_nothing(scenario):
 def test_held_approval_can_be_simulated_as_counting(scenario):
     scenario.open({"condition": {"kind": "count", "at_least": 1}, "reservations": "hold"})
     scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    held = db.read(
+    simulation = db.read(
         signoffs.simulate_approvals,
         scenario.staff,
         round_id=scenario.round.id,
         approving=scenario.member_ids[:1],
     )
-    assert held.verdict.reached
-    assert len(held.open) == 3
+    assert simulation.verdict.reached
+    assert len(simulation.open) == 3
 
 
 def test_what_if_page_shows_approvals_still_needed(site):  # noqa: F811

@@ -185,10 +185,10 @@ def test_round_lock_prevents_reminder_after_concurrent_answer(
 ):
     """The reminder job pauses after reading who is missing, and a member answers. Only the lock orders them."""
     scenario.open()
-    read, answered, find_recipients = threading.Event(), threading.Event(), reminders._find_recipients
+    has_read, answered, find_recipients = threading.Event(), threading.Event(), reminders._find_recipients
 
     def pausing(*arguments):
-        read.set()
+        has_read.set()
         answered.wait(1 if locked else 30)
         return find_recipients(*arguments)
 
@@ -198,15 +198,15 @@ def test_round_lock_prevents_reminder_after_concurrent_answer(
     job = (lambda: remind(scenario, at=WEEK)) if is_manual else (lambda: send_due(WEEK))
     thread = threading.Thread(target=job, name="reminding")
     thread.start()
-    assert read.wait(20)
+    assert has_read.wait(20)
     scenario.sign(0)
     answered.set()
     thread.join(60)
     with db.get_database().readers() as session:
         kinds = list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
     assert len(list_reminder_emails()) == 3
-    reminded = kinds.index("signoffs:round:reminded")
-    assert (reminded < kinds.index("signoffs:signoff:placed")) is locked
+    position = kinds.index("signoffs:round:reminded")
+    assert (position < kinds.index("signoffs:signoff:placed")) is locked
 
 
 # --- Manual reminders ---
@@ -292,9 +292,9 @@ def test_reminder_goes_to_managers_if_company_has_no_signer(scenario):
     (first, first_context), (second, second_context) = list_reminder_emails()
     assert {first, second} >= {"manager1@example.example"}
     for context in (first_context, second_context):
-        for language, until in (("en", "Answer due: Sat"), ("ja", "ご回答期限：")):
+        for language, due_label in (("en", "Answer due: Sat"), ("ja", "ご回答期限：")):
             _subject, text = delivery.render_email("signoffs/reminder", language, context, MAIL)
-            assert until in text
+            assert due_label in text
             assert f"/rounds/{scenario.round.id}/sign" in text
     texts = [
         delivery.render_email("signoffs/reminder", "en", item, MAIL)[1]

@@ -1,4 +1,4 @@
-"""A browser that sends only what a page's forms hold, for tests that follow a signer from the email."""
+"""A browser that submits only the fields in a page's forms, for tests that follow a signer from the email."""
 
 import lxml.html
 
@@ -22,10 +22,10 @@ class Page:
         """Fill in the button's form and press it. A value of None clears a checkbox."""
         (button,) = self.html.xpath("//button[normalize-space(.)=$label]", label=label)
         form = next(button.iterancestors("form"))
-        own = {button.get("name"): button.get("value")} if button.get("name") else {}
+        button_field = {button.get("name"): button.get("value")} if button.get("name") else {}
         data = {
             name: value
-            for name, value in (dict(form.form_values()) | own | typed).items()
+            for name, value in (dict(form.form_values()) | button_field | typed).items()
             if value is not None
         }
         response = self.client.post(

@@ -74,19 +74,19 @@ def test_signing_page_shows_only_own_company_entry(site):
 
 @pytest.mark.integration
 def test_signing_page_shows_changes_since_revision_last_read_approved_or_requested(site):
-    first, member = open_vote(site), site.member(0)
-    path = f"/rounds/{first}/sign"
-    assert "The letter has been revised" not in site.get(member, path)
+    round_id, signatory = open_vote(site), site.member(0)
+    path = f"/rounds/{round_id}/sign"
+    assert "The letter has been revised" not in site.get(signatory, path)
     revision_id = (
         db.read(drafting.get_letter, site.scenario.staff, letter_id=site.scenario.letter_id).revisions[-1].id
     )
-    site.post(member, f"/revisions/{revision_id}/read", page=f"/revisions/{revision_id}")
-    assert "The letter has been revised" not in site.get(member, path)
+    site.post(signatory, f"/revisions/{revision_id}/read", page=f"/revisions/{revision_id}")
+    assert "The letter has been revised" not in site.get(signatory, path)
     site.post(site.member(1), path, **SIGN)
-    db.run(signoffs.cancel_round, site.scenario.staff, round_id=first, reason="A clearer text.")
+    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
     site.scenario.publish(change=lambda code, text: text.replace("Service", "Newcomer"))
     path = f"/rounds/{open_vote(site)}/sign"
-    page = site.get(member, path)
+    page = site.get(signatory, path)
     assert "The letter has been revised" in page
     assert "since you read revision 1" in page
     assert "<ins>Newcomer</ins>" in page
@@ -117,11 +117,11 @@ def test_colleague_prepares_answer_and_signatory_confirms_on_signing_page(site):
 def test_signing_page_shows_non_signers_whom_to_contact(site):
     path = f"/rounds/{open_vote(site)}/sign"
     assert "Send to" not in site.get(site.member(0), path)  # there is nobody else
-    viewer = site.get(add_colleague(site, Role.viewer), path)
-    assert "Signatory 0" in viewer
-    assert "To add a signer, contact the association" in viewer
-    manager = site.get(add_colleague(site, Role.manager), path)
-    assert f"/members/{site.scenario.member_ids[0]}/invite" in manager
+    viewer_page = site.get(add_colleague(site, Role.viewer), path)
+    assert "Signatory 0" in viewer_page
+    assert "To add a signer, contact the association" in viewer_page
+    manager_page = site.get(add_colleague(site, Role.manager), path)
+    assert f"/members/{site.scenario.member_ids[0]}/invite" in manager_page
 
 
 @pytest.mark.parametrize(
@@ -278,8 +278,8 @@ def test_withdrawal_is_rejected_if_consequences_changed_since_display(site, even
 
 
 def test_lost_commit_acknowledgement_reports_unknown_outcome_and_retry_gives_receipt(site, monkeypatch):
-    member, path = site.client(site.member(0)), f"/rounds/{open_vote(site)}/sign"
-    fields, commit = hidden_fields(member.get(path).text) | APPROVE, db.transactions._commit
+    client, path = site.client(site.member(0)), f"/rounds/{open_vote(site)}/sign"
+    fields, commit = hidden_fields(client.get(path).text) | APPROVE, db.transactions._commit
 
     def commit_then_disconnect(session):
         commit(session)
@@ -287,13 +287,13 @@ def test_lost_commit_acknowledgement_reports_unknown_outcome_and_retry_gives_rec
 
     with monkeypatch.context() as patch:
         patch.setattr(db.transactions, "_commit", commit_then_disconnect)
-        response = member.post(path, data=fields)
+        response = client.post(path, data=fields)
     assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
     assert "check whether it was processed" in response.text
     assert not re.search("not placed|Not done", response.text)
     assert "<dt>Your company’s answer</dt><dd>Sign</dd>" in response.text
     assert "<dd>Name us publicly</dd>" in response.text
-    receipt = member.post(path, data=fields).location
+    receipt = client.post(path, data=fields).location
     assert (
         db.read(signoffs.get_receipt, site.member(0), signoff_id=receipt.rpartition("/")[2]).signoff.sequence
         == 1

@@ -22,6 +22,7 @@ RECEIPT, OTHER = "This is your receipt.", "director@company.example"
 
 
 def ask_other(site, round_id, member=1):
+    """Send a signature request to a second person, at `OTHER`."""
     target = {"round_id": round_id, "member_id": site.scenario.member_ids[member]}
     db.run(
         requests.request_signature, site.scenario.staff, **target, name="Oda Jun", email=OTHER, language="en"
@@ -113,15 +114,15 @@ def test_code_session_survives_step_up_and_use_of_another_session(site, round_id
 def test_csrf_token_issued_before_code_is_not_valid_for_code_session(site, round_id):
     request_signer(site, round_id)
     link = open_link(site)
-    planted = link.html.xpath("//input[@name='csrf_token']/@value")[0]
+    old_token = link.html.xpath("//input[@name='csrf_token']/@value")[0]
     page = start_session(link)
     for stale in (
         link.press("Approve and sign", title="A"),
-        page.press("Approve and sign", title="A", csrf_token=planted),
+        page.press("Approve and sign", title="A", csrf_token=old_token),
     ):
         assert "Check your email" in stale.text
     assert get_answer(site, round_id) is None
-    assert page.press("Sign out", csrf_token=planted).status == 400
+    assert page.press("Sign out", csrf_token=old_token).status == 400
 
 
 @pytest.mark.integration
@@ -173,15 +174,15 @@ def test_expired_code_session_resumes_page_or_form_after_new_code(site, round_id
     request_signer(site, round_id)
     receipt = sign(open_link(site))
     expire_sessions(site)
-    ended = receipt.open(receipt.path)
+    prompt = receipt.open(receipt.path)
     assert len(read_secrets("signoffs/code")) == 1
-    ended = ended.press("Send a new code").press("Continue", email_code="wrong")
-    assert ended.status == 422
-    assert ended.enter_code("Continue").path == receipt.path
+    prompt = prompt.press("Send a new code").press("Continue", email_code="wrong")
+    assert prompt.status == 422
+    assert prompt.enter_code("Continue").path == receipt.path
 
     form = receipt.open(f"/rounds/{round_id}/withdraw")
     expire_sessions(site)
-    ended = form.press("Withdraw", reason="The board objects.")
-    assert "The board objects." in ended.text
-    assert "The board objects." in ended.enter_code("Continue").press("Resubmit form").text
+    prompt = form.press("Withdraw", reason="The board objects.")
+    assert "The board objects." in prompt.text
+    assert "The board objects." in prompt.enter_code("Continue").press("Resubmit form").text
     assert get_answer(site, round_id) is None

@@ -26,9 +26,11 @@ RECEIPT = "This is your receipt."
 
 
 def submit_list(site, round_id):
-    me = site.member(0)
-    preview = site.post(me, f"/rounds/{round_id}/works", file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
-    site.post(me, f"/rounds/{round_id}/works/confirm", page=preview.location)
+    signatory = site.member(0)
+    preview = site.post(
+        signatory, f"/rounds/{round_id}/works", file=(io.BytesIO(b"Title\nMoon"), "works.csv")
+    )
+    site.post(signatory, f"/rounds/{round_id}/works/confirm", page=preview.location)
 
 
 def revise(site, round_id):
@@ -59,13 +61,13 @@ def test_works_list_is_confirmed_after_code_and_answer_input_is_kept(site, round
 def test_default_consents_do_not_widen_earlier_choice_even_after_decline(site, round_id, choice):
     request_signer(site, round_id)
     sign(open_link(site), **choice)
-    chosen = get_answer(site, round_id).consents
+    consents = get_answer(site, round_id).consents
     open_link(site).press("Decline", reason="Not now.").enter_code("Confirm and send")
     page = sign(open_link(site))
     assert "Your company chose differently last time." in page.text
     assert get_answer(site, round_id).decision == "decline"
     page.press("Confirm and sign")
-    assert get_answer(site, round_id).consents == chosen
+    assert get_answer(site, round_id).consents == consents
 
 
 def test_new_revision_keeps_consents_and_job_title_unless_explicitly_changed(site, round_id):
@@ -162,12 +164,12 @@ def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
     request_signer(site, round_id)
     in_session = open_link(site).press("View your company’s answer").enter_code("Continue")
     link = open_link(site)
-    code = link.press("Approve and sign", title="Director", naming="unnamed")
+    code_page = link.press("Approve and sign", title="Director", naming="unnamed")
     new_round_id = revise(site, round_id)
     typed = {"title": "Director", "naming": "unnamed"}
     pages = [
         link.press("Approve and sign", **typed),
-        code.enter_code(),
+        code_page.enter_code(),
         in_session.press("Approve and sign", **typed),
     ]
     for page in pages:

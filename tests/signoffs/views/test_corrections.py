@@ -16,31 +16,31 @@ def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  
     scenario.open("1/3", deadline=now + timedelta(days=14))
     scenario.sign(0)
     scenario.sign(1, consents={**CONSENTS, "corrections": False})
-    vote, other = f"/rounds/{scenario.round.id}", add_second_staff_user(scenario, now)
-    sent = {f"text_{code}": text for code, text in texts(scenario, _reword).items()}
+    vote, colleague = f"/rounds/{scenario.round.id}", add_second_staff_user(scenario, now)
+    fields = {f"text_{code}": text for code, text in texts(scenario, _reword).items()}
 
-    wrong = {name: text.replace("do not oppose", "oppose") for name, text in sent.items()}
-    page = site.post(staff, f"{vote}/correct", 422, **wrong, reason="A <comma>.").get_data(as_text=True)
+    negated = {name: text.replace("do not oppose", "oppose") for name, text in fields.items()}
+    page = site.post(staff, f"{vote}/correct", 422, **negated, reason="A <comma>.").get_data(as_text=True)
     assert "Change involving a negative (such as “not”)" in page
     assert "A &lt;comma&gt;." in page
     assert "The Members oppose" in page
 
-    site.post(staff, f"{vote}/correct", **sent, reason="A comma.")
+    site.post(staff, f"{vote}/correct", **fields, reason="A comma.")
     assert "a colleague must confirm it" in site.get(staff, f"{vote}/correction")
-    page = site.get(other, f"{vote}/correction")
+    page = site.get(colleague, f"{vote}/correction")
     keys = re.findall(r'name="accepted" value="(\w+)"', page)
     assert len(keys) == 1
     options = {"page": f"{vote}/correction"}
-    site.post(other, f"{vote}/correction/confirm", 422, **options)
-    site.post(other, f"{vote}/correction/confirm", **options, accepted=keys)
+    site.post(colleague, f"{vote}/correction/confirm", 422, **options)
+    site.post(colleague, f"{vote}/correction/confirm", **options, accepted=keys)
 
-    allowed, disallowed = site.member(0), site.member(1)
-    assert "unless you object by" in site.get(allowed, f"{vote}/sign")
-    assert "answer again below" in site.get(disallowed, f"{vote}/sign")
+    consenting, refusing = site.member(0), site.member(1)
+    assert "unless you object by" in site.get(consenting, f"{vote}/sign")
+    assert "answer again below" in site.get(refusing, f"{vote}/sign")
     assert "was corrected after" not in site.get(site.member(2), f"{vote}/sign")
-    assert "There are no corrections you can object to." in site.get(disallowed, f"{vote}/object")
-    site.post(allowed, f"{vote}/object", reason="Not ours.")
-    assert "answer again below" in site.get(allowed, f"{vote}/sign")
+    assert "There are no corrections you can object to." in site.get(refusing, f"{vote}/object")
+    site.post(consenting, f"{vote}/object", reason="Not ours.")
+    assert "answer again below" in site.get(consenting, f"{vote}/sign")
     assert re.search(r"Outdated signatures</dt>\s*<dd>2", site.get(staff, vote))
 
 

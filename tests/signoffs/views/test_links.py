@@ -76,32 +76,32 @@ def request_signer(site, round_id):
 @pytest.fixture
 def round_id(site, monkeypatch):
     """Open a vote at Standard assurance in which the first member is only invited and has no works."""
-    monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
+    monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # Undo the scenario's stub.
     system = system_actor(site.scenario.staff.at)
-    old = db.read(lambda session, _act: members.get_association(session), system)
+    association = db.read(lambda session, _act: members.get_association(session), system)
     db.run(
         members.set_association,
         system,
-        names=old.names,
-        code=old.code,
-        address=old.address,
-        contact=old.contact,
+        names=association.names,
+        code=association.code,
+        address=association.address,
+        contact=association.contact,
         choices={"assurance": "standard"},
     )
-    opened = open_vote(site, visibility="names")
+    vote_id = open_vote(site, visibility="names")
     set_invited(site)
-    return opened
+    return vote_id
 
 
 def test_signing_by_link_keeps_answer_after_wrong_code_and_ends_at_receipt(site, round_id):
     signer = request_signer(site, round_id)
     assert "Enter your job title." in signer.start(422, title=" ")
     assert not read_secrets("signoffs/code")
-    wrong = signer.confirm(signer.start(naming="unnamed", corrections=""), "no code")
-    assert wrong.status_code == 422
+    error_page = signer.confirm(signer.start(naming="unnamed", corrections=""), "no code")
+    assert error_page.status_code == 422
     assert get_answer(site, round_id) is None
-    assert read_defaults(signer.confirm(wrong.text, do="change").text)["naming"] == "unnamed"
-    receipt = signer.confirm(wrong.text)
+    assert read_defaults(signer.confirm(error_page.text, do="change").text)["naming"] == "unnamed"
+    receipt = signer.confirm(error_page.text)
     assert "This is your receipt." in receipt.text
     assert "General Counsel" in receipt.text
     assert get_answer(site, round_id).consents.as_json() == {
@@ -123,15 +123,15 @@ def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, rou
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
     signer = request_signer(site, round_id)
     page = signer.start()
-    before = signer.client.get_cookie("rensho").value
+    old_cookie = signer.client.get_cookie("rensho").value
     receipt = signer.confirm(page)
-    signer.client.set_cookie("rensho", before)  # As if the response had not arrived.
+    signer.client.set_cookie("rensho", old_cookie)  # As if the response had not arrived.
     close_due_rounds(system_actor(site.scenario.staff.at))
     assert "answers are no longer accepted" in signer.client.get(signer.path).text
 
-    again = signer.confirm(page)
-    assert "Your answer was not sent" not in again.text
-    assert signer.confirm(signer.confirm(again.text, do="resend").text).request.path == receipt.request.path
+    retry = signer.confirm(page)
+    assert "Your answer was not sent" not in retry.text
+    assert signer.confirm(signer.confirm(retry.text, do="resend").text).request.path == receipt.request.path
 
 
 def test_link_without_code_shows_letter_but_no_answers(site, round_id):
@@ -153,9 +153,11 @@ def test_entering_code_does_not_sign_undisplayed_text_or_works_list(site, round_
     signer = request_signer(site, round_id)
     page = signer.start()
     assert "The text has changed. Read it again" in signer.confirm(page, revision="sha256:other").text
-    me = site.member(0)
-    preview = site.post(me, f"/rounds/{round_id}/works", file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
-    site.post(me, f"/rounds/{round_id}/works/confirm", page=preview.location)
+    signatory = site.member(0)
+    preview = site.post(
+        signatory, f"/rounds/{round_id}/works", file=(io.BytesIO(b"Title\nMoon"), "works.csv")
+    )
+    site.post(signatory, f"/rounds/{round_id}/works/confirm", page=preview.location)
     review = signer.confirm(page)
     assert "Your company has submitted a works list" in review.text
     assert get_answer(site, round_id) is None

@@ -62,8 +62,8 @@ def upload_logo(site, n, colour):
 
 
 def sign(site, round_id, n, **fields):
-    path, me = f"/rounds/{round_id}/sign", site.member(n)
-    site.post(me, path, **read_defaults(site.get(me, path)) | fields)
+    path, signatory = f"/rounds/{round_id}/sign", site.member(n)
+    site.post(signatory, path, **read_defaults(site.get(signatory, path)) | fields)
 
 
 def get_installation(site):
@@ -111,32 +111,33 @@ def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
 
 @pytest.mark.integration
 def test_signoff_is_rejected_if_logo_changed_since_display(site):
-    round_id, me = open_round_with_style(site, "logos"), site.member(0)
+    round_id, signer = open_round_with_style(site, "logos"), site.member(0)
     path = f"/rounds/{round_id}/sign"
     old = upload_logo(site, 0, "red")
-    fields = read_defaults(site.get(me, path))
+    fields = read_defaults(site.get(signer, path))
     new = upload_logo(site, 0, "blue")
-    page = site.post(me, path, 422, **fields).text
+    page = site.post(signer, path, 422, **fields).text
     assert page.count("or the company’s logo, has changed") == 1
     assert get_answer(site, round_id) is None
-    image = f"/members/{me.member_id}/logo.png?of="
-    assert [site.client(me).get(image + logo["drawn"]).status_code for logo in (old, new)] == [404, 200]
+    url = f"/members/{signer.member_id}/logo.png?of="
+    assert [site.client(signer).get(url + logo["drawn"]).status_code for logo in (old, new)] == [404, 200]
     sign(site, round_id, 0, entry="")  # A form that displayed no logo signs without one.
     assert get_answer(site, round_id).printed_entry == {}
 
 
 def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
     upload_logo(site, 0, "red")
-    path, me, other = f"/members/{site.scenario.member_ids[0]}/logo", site.member(0), site.member(1)
+    path, owner, other = f"/members/{site.scenario.member_ids[0]}/logo", site.member(0), site.member(1)
     site.get(other, f"{path}.png", 404)
     site.post(other, path, 404, page=f"/members/{other.member_id}/logo", do="remove")
     assert (
-        "This image could not be read" in site.post(me, path, 422, logo=(io.BytesIO(b"<svg/>"), "a.png")).text
+        "This image could not be read"
+        in site.post(owner, path, 422, logo=(io.BytesIO(b"<svg/>"), "a.png")).text
     )
-    assert "Choose a file." in site.post(me, path, 422).text
+    assert "Choose a file." in site.post(owner, path, 422).text
     with pytest.raises(ValidationError):
         members.prepare_logo(make_logo("red")[0].read() + bytes(members.MAX_LOGO_BYTES))
-    site.post(me, path, do="remove")
+    site.post(owner, path, do="remove")
     assert load_member(site).logo is None
 
 

@@ -99,22 +99,22 @@ def test_invited_member_can_open_comment_page_from_signing_page(site):
 
 @pytest.mark.integration
 def test_replacing_works_list_after_signing_asks_for_new_signature(site, monkeypatch):
-    monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
+    monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # Undo the scenario's stub.
     round_id, signatory = open_vote(site), site.member(0)
     path, warning = f"/rounds/{round_id}/sign", "Your works list has changed since your company signed."
     site.client(signatory).post(
         f"/rounds/{round_id}/works/confirm", data=upload(site, round_id, "Title\nFirst")
     )
     site.post(signatory, path, **SIGN)
-    signed = get_answer(site, round_id).submission_id
+    signed_id = get_answer(site, round_id).submission_id
     fields = upload(site, round_id)
     assert warning not in site.get(signatory, path)  # A preview changes nothing.
     assert site.client(signatory).post(f"/rounds/{round_id}/works/confirm", data=fields).location == path
     assert warning in site.get(signatory, path)
-    assert get_answer(site, round_id).submission_id == signed
+    assert get_answer(site, round_id).submission_id == signed_id
     message = db.Base.metadata.tables["message"].c
-    mails = sa.select(sa.func.count()).where(message.template == "signoffs/works_replaced")
-    assert db.read(lambda session, _act: session.scalar(mails), signatory) == 1
+    email_count = sa.select(sa.func.count()).where(message.template == "signoffs/works_replaced")
+    assert db.read(lambda session, _act: session.scalar(email_count), signatory) == 1
     site.post(signatory, path, **SIGN)
     assert get_answer(site, round_id).works == 2
     assert warning not in site.get(signatory, path)

@@ -15,22 +15,22 @@ def test_staff_resend_request_and_change_signer_on_status_page(site):
     send_for_signature(scenario, MAJORITY_OF_ANSWERS)
     scenario.sign(0)
     status = f"/rounds/{scenario.round.id}"
-    signer = f"{status}/signers/{scenario.member_ids[2]}"
+    signer_url = f"{status}/signers/{scenario.member_ids[2]}"
     page = site.get(staff, status)
     assert "Waiting for 2 companies" in page
     assert "Close signing now" not in page
     assert OUTSIDER in page
     assert "Add company" in page
 
-    site.post(staff, f"{signer}/resend", page=status)
-    site.post(staff, signer, 422, name="Someone", email="not an address")
-    site.post(staff, signer, name="New Signer", email="new@company-2.example")
+    site.post(staff, f"{signer_url}/resend", page=status)
+    site.post(staff, signer_url, 422, name="Someone", email="not an address")
+    site.post(staff, signer_url, name="New Signer", email="new@company-2.example")
     page = site.get(staff, status)
     assert "new@company-2.example" in page
     assert OUTSIDER not in page
     assert len(list_mail("signoffs/request")) == 3
     site.get(staff, f"{status}/signers/{'0' * 32}", 404)
-    site.get(site.member(2), signer, 403)
+    site.get(site.member(2), signer_url, 403)
 
 
 def test_missing_quorum_conditions_are_translated_on_status_page(site):
@@ -52,7 +52,7 @@ def test_officer_countersigns_and_issues_from_status_page(site):
     assert "Countersign and issue" not in site.get(staff, status)
     officer = scenario.officers[0]
     assert "Countersign and issue" in site.get(officer, status)
-    issued = site.post(officer, f"{status}/issue", page=status).location
-    download = re.search(r'href="([^"]+)">Download letter', site.get(officer, issued))[1]
+    issue_url = site.post(officer, f"{status}/issue", page=status).location
+    download = re.search(r'href="([^"]+)">Download letter', site.get(officer, issue_url))[1]
     assert site.client(officer).get(download).data.startswith(b"%PDF-")
-    assert issued in site.get(staff, status)
+    assert issue_url in site.get(staff, status)

@@ -79,7 +79,7 @@ def test_accepted_supporter_is_not_asked_to_sign_again(supporter):
     assert "Approve and sign" not in page
 
 
-def test_members_pages_are_out_of_reach(site, supporter):
+def test_supporter_cannot_access_member_pages(site, supporter):
     view = site.scenario.round
     assert enter(supporter, "comment").request.path == f"/rounds/{view.id}/sign"
     for endpoint, arguments in {
@@ -106,13 +106,13 @@ def test_supporter_withdraws_with_a_code_although_members_need_a_second_factor(s
     assert list_supporters(site.scenario) == ()
 
 
-def test_supporter_signs_a_revision_alone_and_keeps_its_naming_choice(site, supporter):
+def test_supporter_signs_revision_despite_two_person_rule_and_keeps_naming(site, supporter):
     scenario = site.scenario
     scenario.publish(NOTE, lambda _code, text: text.replace("Yet in response", "In response", 1))
     db.run(signoffs.close_round_if_due, scenario.staff, scenario.round.id)
-    between = supporter.client.get(supporter.path).text
-    assert "Yet in response" in between
-    assert NOTE not in between
+    interim_page = supporter.client.get(supporter.path).text
+    assert "Yet in response" in interim_page
+    assert NOTE not in interim_page
     open_round(scenario)
     configure(two_people=True)
     email = get_last_context(scenario, "signoffs/request")
@@ -123,7 +123,7 @@ def test_supporter_signs_a_revision_alone_and_keeps_its_naming_choice(site, supp
     assert NOTE not in page
     confirmation = supporter.confirm(supporter.start())
     supporter.send(confirmation, f"/rounds/{scenario.round.id}/sign", title="Director")
-    assert [one.signoff.consents.naming for one in list_supporters(scenario)] == [Naming.unnamed]
+    assert [entry.signoff.consents.naming for entry in list_supporters(scenario)] == [Naming.unnamed]
 
 
 def test_supporter_cannot_abstain(site, supporter):
@@ -132,7 +132,7 @@ def test_supporter_cannot_abstain(site, supporter):
     assert "can only sign or decline" in supporter.send(page, page.request.path, decision="abstain").text
 
 
-def test_supporter_is_told_of_a_correction_and_can_object(site, supporter):
+def test_supporter_is_notified_of_a_correction_and_can_object(site, supporter):
     scenario = site.scenario
     colleague = correcting.add_second_staff_user(scenario, scenario.staff.at)
     correcting.confirm(scenario, correcting.propose(scenario, reason=NOTE), colleague)

@@ -36,9 +36,9 @@ class Site:
 
     def post(self, act, path, status=303, *, page=None, **data):
         """POST with the token of *page* (default: the same path), and its hidden fields."""
-        shown = self.client(act).get(page or path).get_data(as_text=True)
+        html = self.client(act).get(page or path).get_data(as_text=True)
         fields = {}
-        for tag in re.findall(r"<input[^>]*type=\"hidden\"[^>]*>", shown):
+        for tag in re.findall(r"<input[^>]*type=\"hidden\"[^>]*>", html):
             name, value = re.search(r'name="([^"]*)"', tag), re.search(r'value="([^"]*)"', tag)
             if name and name.group(1) != "next":
                 fields[name.group(1)] = value.group(1) if value else ""
@@ -47,6 +47,7 @@ class Site:
         return response
 
     def member(self, n):
+        """Return the actor of member *n*'s signatory."""
         return self.scenario.signatories[self.scenario.member_ids[n]]
 
 
@@ -110,11 +111,11 @@ def test_open_vote_page_warns_of_unresolved_ownership_claims(site, monkeypatch):
 def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     scenario, staff = site.scenario, site.scenario.staff
     response = site.post(staff, f"/campaigns/{scenario.campaign_id}/letters/new", text=EXAMPLE)
-    draft = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
-    assert "一般社団法人架空コンテンツ協会" in site.get(staff, f"/drafts/{draft}/edit")
-    site.post(staff, f"/drafts/{draft}/publish", note="First.", kind="material")
+    draft_id = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
+    assert "一般社団法人架空コンテンツ協会" in site.get(staff, f"/drafts/{draft_id}/edit")
+    site.post(staff, f"/drafts/{draft_id}/publish", note="First.", kind="material")
     assert "Not published" not in site.get(staff, f"/campaigns/{scenario.campaign_id}/letters")
-    scenario.letter_id = draft
+    scenario.letter_id = draft_id
     round_id = open_vote(site)
     assert "Quorum not met" in site.get(staff, f"/rounds/{round_id}")
     page = site.get(site.member(0), f"/rounds/{round_id}/sign")
@@ -151,11 +152,13 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     assert "complete" in page
     assert "your-countersignature" not in page
     assert (
-        db.read(lambda session, _act: signoffs.find_carried_round(session, draft), staff).countersigning.state
+        db.read(
+            lambda session, _act: signoffs.find_carried_round(session, draft_id), staff
+        ).countersigning.state
         == "complete"
     )
     site.get(site.member(0), f"/rounds/{round_id}/sign")
-    site.get(staff, f"/drafts/{draft}/rounds")
+    site.get(staff, f"/drafts/{draft_id}/rounds")
     site.get(staff, f"/rounds/{round_id}")
 
 
@@ -217,15 +220,15 @@ def test_incomplete_answer_is_redisplayed_with_error(site):
 
 
 @pytest.mark.integration
-def test_signing_page_rejects_stale_works_list_and_clears_consent(site):
+def test_signing_page_rejects_stale_works_list(site):
     from tests.signoffs.scenario import make_submission
 
     round_id = open_vote(site)
-    path, member = f"/rounds/{round_id}/sign", site.member(0)
-    old_page = site.get(member, path)
-    old = re.search(r'name="submission"[^>]*value="([^"]*)"', old_page).group(1)
-    site.scenario.submissions[member.member_id] = make_submission(9, 2)
-    page = site.post(member, path, 422, **SIGN, submission=old).get_data(as_text=True)
+    path, signatory = f"/rounds/{round_id}/sign", site.member(0)
+    old_page = site.get(signatory, path)
+    old_digest = re.search(r'name="submission"[^>]*value="([^"]*)"', old_page).group(1)
+    site.scenario.submissions[signatory.member_id] = make_submission(9, 2)
+    page = site.post(signatory, path, 422, **SIGN, submission=old_digest).get_data(as_text=True)
     assert "Your works list has changed. Check it before answering." in page
     assert not re.search(r'<input checked[^>]*name="text"', page)
 
@@ -255,20 +258,20 @@ def test_reservation_withdrawal_return_and_cancellation_work_through_pages(site)
     officer = site.scenario.officers[0]
     site.post(officer, f"{path}/refuse", page=path, **{"refuse-reason": "A wrong name."})
     assert "A wrong name." in site.get(staff, path)
-    second = open_vote(site)
-    site.post(staff, f"/rounds/{second}/cancel", page=f"/rounds/{second}", reason="A mistake.")
-    assert "A mistake." in site.get(staff, f"/rounds/{second}")
-    site.get(site.member(0), f"/rounds/{second}/sign")
+    next_id = open_vote(site)
+    site.post(staff, f"/rounds/{next_id}/cancel", page=f"/rounds/{next_id}", reason="A mistake.")
+    assert "A mistake." in site.get(staff, f"/rounds/{next_id}")
+    site.get(site.member(0), f"/rounds/{next_id}/sign")
 
 
 def test_signing_page_prompts_for_step_up_when_proof_is_stale(site):
-    round_id, member = open_vote(site), site.member(0)
+    round_id, signatory = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
-    ensure_authenticator(member.person_id)
-    assert 'name="code"' not in site.get(member, path)
+    ensure_authenticator(signatory.person_id)
+    assert 'name="code"' not in site.get(signatory, path)
     restore_step_up(site.app)
-    assert 'name="code"' in site.get(member, path)
-    page = site.post(member, path, 422, **SIGN).get_data(as_text=True)
+    assert 'name="code"' in site.get(signatory, path)
+    page = site.post(signatory, path, 422, **SIGN).get_data(as_text=True)
     assert "Confirm your identity" in page
     assert not db.read(
         lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.scenario.staff

@@ -60,9 +60,9 @@ def test_voided_approval_does_not_count_and_company_can_answer_again(voting):
     signatory = voting.signatories[voting.member_ids[0]]
     assert db.read(signoffs.get_last_approved_revision, signatory, letter_id=voting.letter_id) is None
 
-    again = voting.sign(0).signoff
+    new_approval = voting.sign(0).signoff
     assert void(voting, approval).signoff.id == voiding.id
-    assert get_answer(voting).id == again.id
+    assert get_answer(voting).id == new_approval.id
 
 
 def test_offline_answer_dated_before_voiding_can_be_recorded(voting):
