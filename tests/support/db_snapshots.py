@@ -27,18 +27,18 @@ def fill_or_restore(key: Hashable, fill: Callable[[], FillResult]) -> FillResult
     """
     database = db.get_database()
     with database.read.connect() as connection:
-        fresh = not connection.scalar(sa.text("SELECT count(*) FROM log_entry"))
+        is_empty = not connection.scalar(sa.text("SELECT count(*) FROM log_entry"))
         # A copy replaces the whole database, so it must not pass one test's migration stamp to another.
         key = key, sa.inspect(connection).has_table("alembic_version")
-    if not fresh:
+    if not is_empty:
         return fill()
     snapshot = _SNAPSHOTS.get((key, database.is_sqlite))
     if snapshot is None:
         result = fill()
         _SNAPSHOTS[key, database.is_sqlite] = (save_snapshot(database), copy.deepcopy(result))
         return result
-    where, result = snapshot
-    restore_snapshot(database, where)
+    location, result = snapshot
+    restore_snapshot(database, location)
     return copy.deepcopy(result)  # type: ignore[return-value]
 
 
@@ -53,7 +53,7 @@ def save_snapshot(database: db.Database) -> str:
             connection.exec_driver_sql("BEGIN")
         return str(path)
     name = "f" + new_id()
-    _administer(database, f"CREATE DATABASE {name} TEMPLATE {_name(database)} STRATEGY FILE_COPY")
+    _run_admin_sql(database, f"CREATE DATABASE {name} TEMPLATE {_database_name(database)} STRATEGY FILE_COPY")
     return name
 
 
@@ -67,8 +67,8 @@ def restore_snapshot(database: db.Database, where: str) -> None:
             path.with_name(path.name + ending).unlink(missing_ok=True)
         shutil.copyfile(where, path)
         return
-    name = _name(database)
-    _administer(
+    name = _database_name(database)
+    _run_admin_sql(
         database, f"DROP DATABASE {name}", f"CREATE DATABASE {name} TEMPLATE {where} STRATEGY FILE_COPY"
     )
 
@@ -87,11 +87,11 @@ def copy_all(source: db.Database, target: db.Database) -> None:
                 writer.execute(table.insert(), rows)
 
 
-def _name(database: db.Database) -> str:
+def _database_name(database: db.Database) -> str:
     return str(sa.make_url(database.url).database)
 
 
-def _administer(database: db.Database, *statements: str) -> None:
+def _run_admin_sql(database: db.Database, *statements: str) -> None:
     url = sa.make_url(database.url).set(database="postgres")
     engine = sa.create_engine(url, isolation_level="AUTOCOMMIT")
     with engine.connect() as connection:

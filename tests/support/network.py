@@ -42,13 +42,13 @@ def is_local(address: Any) -> bool:
 
 
 def _hook(event: str, arguments: tuple[Any, ...]) -> None:
-    place = _EVENTS.get(event)
-    if place is None or not _watching or is_local(arguments[place]):
+    index = _EVENTS.get(event)
+    if index is None or not _watching or is_local(arguments[index]):
         return
     # An IP literal needs no DNS lookup, and connecting to it raises a separate event.
     if event == "socket.getaddrinfo" and _is_ip_literal(arguments[0]):
         return
-    TRIED.append(f"{event} {arguments[place]!r}")
+    TRIED.append(f"{event} {arguments[index]!r}")
     raise NetworkReached(TRIED[-1])
 
 

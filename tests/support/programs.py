@@ -30,8 +30,8 @@ def postgres_program(name: str) -> str | None:
     """Return the path of a PostgreSQL program, or None. Debian and Homebrew install them outside PATH."""
     if on_path := shutil.which(name):
         return on_path
-    places = [path for folder in POSTGRES_FOLDERS for path in sorted(Path("/").glob(f"{folder}/bin/{name}"))]
-    return str(places[-1]) if places else None
+    paths = [path for folder in POSTGRES_FOLDERS for path in sorted(Path("/").glob(f"{folder}/bin/{name}"))]
+    return str(paths[-1]) if paths else None
 
 
 @dataclass(frozen=True)

@@ -103,18 +103,18 @@ def cached_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
     def copy_self_signed_seal(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
         if not (folder / "seal.p12").exists():
-            cached_folder = seals / f"{next(turns)}-{sha256(passphrase.encode()).hexdigest()}"
+            cached_folder = seals / f"{next(pool_indexes)}-{sha256(passphrase.encode()).hexdigest()}"
             signer.make_self_made_ca(cached_folder, name, passphrase=passphrase, at=at)
             for file in cached_folder.iterdir():
                 shutil.copy(file, folder)
         return folder / "seal.p12"
 
-    seals, turns = tmp_path_factory.mktemp("seals"), cycle(range(4))
+    seals, pool_indexes = tmp_path_factory.mktemp("seals"), cycle(range(4))
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("portal.letters.installation.make_self_made_ca", copy_self_signed_seal)
         # pyHanko reloads and validates the key for each signature, which takes 0.2 s.
-        read = cache(serialization.load_der_private_key)
-        patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", read)
+        load_key = cache(serialization.load_der_private_key)
+        patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", load_key)
         patch.setattr("portal.letters.installation.load_sealer", load)
         patch.setattr(rsa, "generate_private_key", key_from_pool)
         yield

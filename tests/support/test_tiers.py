@@ -89,7 +89,7 @@ def test_postgres_repeats_only_marked_tests_unless_all_are_requested(run, pytest
     run().assert_outcomes(passed=2)
 
 
-def test_tests_on_shared_data_are_left_out_without_it(run, monkeypatch, tmp_path):
+def test_shared_data_tests_are_deselected_if_the_data_is_missing(run, monkeypatch, tmp_path):
     monkeypatch.setattr(tiers, "SHARED_DATA", tmp_path / "missing")
     run("-k", "test_data").assert_outcomes(deselected=7)
 

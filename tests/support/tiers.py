@@ -42,7 +42,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
-def _is_left_out(markers: set[str], config: pytest.Config) -> bool:
+def _is_deselected(markers: set[str], config: pytest.Config) -> bool:
     if "shared" in markers and not SHARED_DATA.is_dir():
         return True
     if SOAK or SHORT_SOAK:
@@ -65,7 +65,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(pytest.mark.integration)
         if "browser" in markers and programs.chromium() is None:
             item.add_marker(pytest.mark.skip(reason=programs.CHROMIUM.missing))
-        (deselected if _is_left_out(markers, config) else selected).append(item)
+        (deselected if _is_deselected(markers, config) else selected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = selected
 

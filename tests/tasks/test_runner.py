@@ -93,7 +93,7 @@ def test_task_progress_is_saved_at_most_once_a_second_with_the_time_left(scenari
     scenario.worker(work).run_once(AT)
     written = [view.done for view in snapshots]
     assert written == sorted(written)
-    # The step itself is the first; then one in four.
+    # Starting the step saves once. After that, one call in four does.
     assert 24 <= len({view.progressed_at for view in snapshots}) <= 26
     assert [view.percent for view in snapshots] == sorted(view.percent for view in snapshots)
     assert snapshots[-1].percent > 90
@@ -167,8 +167,8 @@ def test_task_that_kills_its_worker_each_time_fails_permanently(scenario):
     """Each worker dies immediately, so no handler ever returns."""
     task_id, at = scenario.enqueue(scenario.owner), AT
     for _ in range(runner.MAX_TASK_ATTEMPTS):
-        taken = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(tasks.RUN_JOB,))
-        assert taken is not None
+        job = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(tasks.RUN_JOB,))
+        assert job is not None
         assert db.run(runner._claim_task, system_actor(at), errand_id=task_id) is not None
         at += queue.LEASE + timedelta(seconds=1)
     scenario.worker().drain(at)
@@ -189,28 +189,28 @@ def test_task_cancelled_while_queued_never_starts(scenario):
 
 def test_task_cancelled_while_running_changes_nothing(scenario, monkeypatch):
     monkeypatch.setattr(runner, "PROGRESS_INTERVAL", 0)
-    task_id, changed = scenario.enqueue(scenario.owner), []
+    task_id, commits = scenario.enqueue(scenario.owner), []
 
     def work(_act, _payload, progress):
         db.run(tasks.cancel_task, scenario.owner, errand_id=task_id)
         if len(scenario.runs) == 0:
             progress(1, 2)  # This detects the cancellation.
-        return TaskResult(lambda _session, _act: changed.append(1) or msg("Done."))
+        return TaskResult(lambda _session, _act: commits.append(1) or msg("Done."))
 
     scenario.worker(work).drain(AT)
-    assert changed == []
+    assert commits == []
     assert scenario.get_task(scenario.owner, task_id).state is TaskState.cancelled
 
 
 def test_task_cancelled_just_before_finishing_changes_nothing(scenario):
-    task_id, changed = scenario.enqueue(scenario.owner), []
+    task_id, commits = scenario.enqueue(scenario.owner), []
 
     def work(_act, _payload, progress):
         db.run(tasks.cancel_task, scenario.owner, errand_id=task_id)
-        return TaskResult(lambda _session, _act: changed.append(1) or msg("Done."))
+        return TaskResult(lambda _session, _act: commits.append(1) or msg("Done."))
 
     scenario.worker(work).drain(AT)
-    assert changed == []
+    assert commits == []
     assert scenario.get_task(scenario.owner, task_id).state is TaskState.cancelled
 
 
@@ -222,18 +222,18 @@ def test_cancelling_a_non_cancellable_task_is_rejected(scenario):
 
 def test_worker_with_an_expired_lease_does_not_finish_the_task_again(scenario):
     """The slow worker's lease expires, and another worker finishes the task first."""
-    changed = []
+    commits = []
     scenario.enqueue(scenario.owner)
 
     def slow(act, payload, progress):
         if not scenario.runs:
             scenario.runs.append("slow")
             scenario.worker(slow).run_once(time_after(minutes=5))
-        return TaskResult(lambda _session, act: changed.append(act.at) or msg("Done."))
+        return TaskResult(lambda _session, act: commits.append(act.at) or msg("Done."))
 
     scenario.worker(slow).run_once(AT)
-    assert len(changed) == 1
-    assert changed[0] >= time_after(minutes=5)
+    assert len(commits) == 1
+    assert commits[0] >= time_after(minutes=5)
 
 
 # --- notification ---------------------------------------------------------------------------------
@@ -260,8 +260,8 @@ def run_and_list_emails(scenario, seconds: float, *, was_seen: bool) -> list[tup
 
 
 def test_long_task_sends_an_email_in_its_owners_language(scenario):
-    [(to, language, template, context)] = run_and_list_emails(scenario, 11, was_seen=True)
-    assert (to, language, template) == ("p2@member.example", "ja", "errands/ended")
+    [(recipient, language, template, context)] = run_and_list_emails(scenario, 11, was_seen=True)
+    assert (recipient, language, template) == ("p2@member.example", "ja", "errands/ended")
     values = json.loads(context)
     assert values["has_file"] is True
     assert "works.csv" in values["title"]
@@ -291,7 +291,7 @@ def test_task_can_be_marked_as_seen_only_after_finishing(scenario):
     assert db.read(tasks.list_unseen_tasks, scenario.owner) == ()
 
 
-# --- tracking another package's job---------------------------------------------------------------
+# --- tracking another package's job --------------------------------------------------------------
 
 
 def test_tracking_task_shows_a_jobs_progress_and_sends_no_email(scenario):
@@ -317,7 +317,7 @@ def test_tracking_task_shows_a_jobs_progress_and_sends_no_email(scenario):
         lambda s, act: tasks.finish_tracking(s, act, key="seal:1", said=msg("Done.")),
         system_actor(time_after(minutes=1)),
     )
-    progress.step(1)  # too late, and harmless
+    progress.step(1)  # Progress after the task has finished is ignored.
     assert scenario.get_task(scenario.staff, task_id).state is TaskState.done
     scenario.worker().drain(time_after(hours=1))
     assert scenario.messages() == []  # The job's package sends its own email.

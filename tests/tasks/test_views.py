@@ -74,7 +74,7 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sce
     response = upload(client, works_path, build_csv(LARGE_ROW_COUNT, bad=3), "作品 リスト.csv")
     task_path = response.headers["Location"]
     assert re.fullmatch(r"/work/[0-9a-f]{32}", task_path)
-    waiting = get_page_text(client.get(task_path))
+    queued_text = get_page_text(client.get(task_path))
     for text in (
         "作品 リスト.csv",
         "You can close this page. We will notify you",
@@ -82,17 +82,17 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sce
         "Refresh",
         "1 task running",
     ):
-        assert text in waiting
+        assert text in queued_text
     assert "http-equiv" not in client.get(task_path).text
     assert scenario.list(scenario.one).upload is None
     assert "1 task running" in get_page_text(client.get("/search"))
     drain(app)
-    done = client.get(task_path)
+    result_page = client.get(task_path)
     assert (
         f"{LARGE_ROW_COUNT - 3:,} works found. Check the preview and confirm the import. 3 rows have errors."
-        in get_page_text(done)
+        in get_page_text(result_page)
     )
-    assert f'href="{works_path}/preview"' in done.text
+    assert f'href="{works_path}/preview"' in result_page.text
     preview = get_page_text(client.get(f"{works_path}/preview"))
     assert "3 rows have errors" in preview
     assert "Work 4" in preview
@@ -187,12 +187,12 @@ def test_task_page_is_shown_in_japanese(app, scenario):
 def test_long_works_list_is_exported_in_a_background_task(app, scenario):
     scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
     submission = scenario.submit(scenario.one)
-    member, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
+    own_client, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
     works_path = f"/campaigns/{scenario.campaign_id}/works"
     submission_path = f"{works_path}/members/{scenario.one.member_id}/submissions/{submission.id}"
     for client, path in (
-        (member, f"{works_path}/works.csv"),
-        (member, f"{works_path}/works.xlsx"),
+        (own_client, f"{works_path}/works.csv"),
+        (own_client, f"{works_path}/works.xlsx"),
         (staff, f"{submission_path}.csv"),
     ):
         confirmation = client.get(path)
@@ -206,10 +206,10 @@ def test_long_works_list_is_exported_in_a_background_task(app, scenario):
         assert file.headers["Content-Disposition"].startswith("attachment; filename=works")
         assert len(read_works_file(file.data).rows) == LARGE_ROW_COUNT
     for path in (f"{works_path}/works.exe", f"{submission_path}.exe"):
-        assert member.get(path).status_code == 404
-    other = client_with_new_seat(app, scenario.other)
-    assert submit(other, f"{submission_path}.csv", on="/account").status_code == 404
-    assert other.get(f"{submission_path}.csv").status_code == 404
+        assert own_client.get(path).status_code == 404
+    other_client = client_with_new_seat(app, scenario.other)
+    assert submit(other_client, f"{submission_path}.csv", on="/account").status_code == 404
+    assert other_client.get(f"{submission_path}.csv").status_code == 404
 
 
 def test_queued_export_fails_if_the_member_has_left_the_campaign(app, scenario):
@@ -249,14 +249,14 @@ def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, scenario):
 
 def test_every_job_kind_is_assigned_to_exactly_one_of_the_four_workers(app):
     installation = app.extensions["rensho-house"]
-    prompt, long, webhooks, mail = workers = make_workers(installation)
-    everything = make_worker(installation)
-    assert sorted(kind for worker in workers for kind in worker._handlers) == sorted(everything._handlers)
+    fast, slow, webhooks, mail = workers = make_workers(installation)
+    combined = make_worker(installation)
+    assert sorted(kind for worker in workers for kind in worker._handlers) == sorted(combined._handlers)
     assert list(webhooks._handlers) == ["api.webhook"]  # An unresponsive receiver delays nothing else.
     assert list(mail._handlers) == ["notifications.deliver"]  # The same holds for a slow mail server.
-    assert tasks.RUN_JOB in long._handlers
-    assert "letters.seal" in prompt._handlers
-    assert prompt._endless == everything._endless == {"letters.seal", "letters.archive"}
+    assert tasks.RUN_JOB in slow._handlers
+    assert "letters.seal" in fast._handlers
+    assert fast._endless == combined._endless == {"letters.seal", "letters.archive"}
 
 
 def test_task_is_hidden_from_the_same_person_in_another_seat(app, scenario):
