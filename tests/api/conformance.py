@@ -101,10 +101,10 @@ def _settings() -> str:
         f"[dictionaries.d{n}]\nvalues = {json.dumps(values, ensure_ascii=False)}"
         for n, values in enumerate(dictionaries.values())
     ]
-    bound = [
+    bindings = [
         f'"{name}" = {{ dictionary = "d{n}", probability = 0.8 }}' for n, name in enumerate(dictionaries)
     ]
-    return "\n".join([SETTINGS, *lines, "[parameters]", *bound])
+    return "\n".join([SETTINGS, *lines, "[parameters]", *bindings])
 
 
 def run(app: Flask, folder: Path, counts: Counts, *options: str) -> subprocess.CompletedProcess[str]:

@@ -14,13 +14,13 @@ from tests.support.sessions import bypass_step_up
 
 @pytest.fixture(scope="session")
 def shared_app(tmp_path_factory):
-    folder, before = tmp_path_factory.mktemp("api"), mailer._mailer
+    folder, old_mailer = tmp_path_factory.mktemp("api"), mailer._mailer
     app = scenario.create_api_app(folder)
     app.testing, app.test_client_class = True, ValidatingClient
     bypass_step_up(app)
     shutil.copytree(folder / "keys", folder / "keys-initial")  # The log key stores what it has signed.
     state = app, folder, db.get_database(), mailer.get_mailer()
-    mailer.configure_mailer(before)
+    mailer.configure_mailer(old_mailer)
     db.set_database(None)
     yield state
     state[2].dispose()

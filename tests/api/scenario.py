@@ -35,10 +35,12 @@ TABLES = {
 
 
 def now() -> Actor:
+    """Return the system actor at the current time."""
     return system_actor(datetime.now(UTC))
 
 
 def brief() -> str:
+    """Return the example brief as TOML text."""
     return examples.load_example_brief("brief.toml", now().at.date())
 
 

@@ -19,13 +19,13 @@ def run(portal):
         )
 
 
-def test_cli_fetches_all_pages_in_every_output_format(run, monkeypatch):
+def test_cli_lists_all_pages_as_plain_text_json_xlsx_and_table(run, monkeypatch):
     monkeypatch.setattr(client, "MAX_PAGE_SIZE", 5)
     ids = scenario.list_path_values()["member_id"]
     assert run("list-members", "-Hc", "id").stdout.split() == ids
     assert [member["id"] for member in json.loads(run("list-members", "--format=json").stdout)] == ids
-    book = CalamineWorkbook.from_filelike(io.BytesIO(run("list-members", "--format=xlsx").stdout_bytes))
-    assert [row[0] for row in book.get_sheet_by_index(0).to_python()] == ["id", *ids]
+    workbook = CalamineWorkbook.from_filelike(io.BytesIO(run("list-members", "--format=xlsx").stdout_bytes))
+    assert [row[0] for row in workbook.get_sheet_by_index(0).to_python()] == ["id", *ids]
     assert (
         len(
             {
@@ -61,17 +61,17 @@ def test_cli_uploads_and_downloads_file_as_oauth_client(run, tmp_path):
 
 @pytest.mark.integration
 def test_cli_retry_after_lost_response_creates_no_duplicate(run, monkeypatch):
-    once, responses, before = client.ApiClient._send_once, [], scenario.list_path_values()["member_id"]
+    send, responses, old_ids = client.ApiClient._send_once, [], scenario.list_path_values()["member_id"]
 
     def drop_first_response(*args):
-        responses.append(once(*args))
+        responses.append(send(*args))
         if len(responses) == 1:
             raise ConnectionResetError
         return responses[-1]
 
     monkeypatch.setattr(client.ApiClient, "_send_once", drop_first_response)
     created = run("create-member", "names.en=Kumo", "category=games", "-Hc", "id").stdout.strip()
-    assert scenario.list_path_values()["member_id"] == [*before, created]
+    assert scenario.list_path_values()["member_id"] == [*old_ids, created]
 
 
 def test_cli_errors_print_message_to_stderr_and_exit_1(run, monkeypatch):

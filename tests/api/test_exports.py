@@ -38,10 +38,10 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
         )
     api.post("/api/v1/members", json={"names": {"en": "=1+1"}, "category": "games"})
     with db.transaction() as session:
-        view = get_round_row(session, api_scenario.list_path_values()["round_id"][-1])
-        insert(session, "sign_on_link", letter_id=view.letter_id)
-        sent = {"letter_id": view.letter_id, "round_id": view.id, "confirmed_at": view.opened_at}
-        insert(session, "sign_on_request", state="pending", email="pat@nova.example", **sent)
+        round_ = get_round_row(session, api_scenario.list_path_values()["round_id"][-1])
+        insert(session, "sign_on_link", letter_id=round_.letter_id)
+        columns = {"letter_id": round_.letter_id, "round_id": round_.id, "confirmed_at": round_.opened_at}
+        insert(session, "sign_on_request", state="pending", email="pat@nova.example", **columns)
     auditor, worker = (
         client_of(portal, api_scenario.create_user(Role.auditor)),
         portal.extensions["rensho-worker"](),
@@ -107,15 +107,16 @@ def test_calendar_feed_contains_only_deadlines_visible_to_the_user(portal, api):
 
 def test_calendar_url_is_revocable_and_is_not_an_api_token(portal):
     browser, anonymous = client_of(portal, api_scenario.create_user()), portal.test_client()
-    old, new = create_feed_url(browser), create_feed_url(browser)
+    old_url, new_url = create_feed_url(browser), create_feed_url(browser)
     assert [
-        anonymous.get(path).status_code for path in (old, new, f"/calendar/{api_scenario.token().secret}.ics")
+        anonymous.get(path).status_code
+        for path in (old_url, new_url, f"/calendar/{api_scenario.token().secret}.ics")
     ] == [404, 200, 404]
     assert (
-        api_scenario.create_api_client(portal, new[len("/calendar/") : -len(".ics")])
+        api_scenario.create_api_client(portal, new_url[len("/calendar/") : -len(".ics")])
         .get("/api/v1/members")
         .status_code
         == 401
     )
     submit(browser, "/calendar/end", on="/calendar")
-    assert anonymous.get(new).status_code == 404
+    assert anonymous.get(new_url).status_code == 404

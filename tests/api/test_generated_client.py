@@ -66,17 +66,17 @@ def in_days(days: int) -> str:
 def test_generated_client_runs_campaign_from_import_to_response(portal, call):
     table = {"file": file("members.csv", "code,name,category\nkumo-new,Kumo Lanterns,games\n")}
     difference = call("members.compare_registry", body=table)
-    (new,) = call("members.import_registry", body=table | {"digest": difference.digest}).members
+    (member,) = call("members.import_registry", body=table | {"digest": difference.digest}).members
     campaign = call(
         "campaigns.create_campaign",
         body={"title": {"en": "Again"}, "addressee": {"names": {"en": "Prompt Pictures"}}},
     )
-    people = list(islice(demo_after_issue._signatories(), 3))
+    signers = list(islice(demo_after_issue._signatories(), 3))
     assert (
         call(
             "campaigns.ask_members",
             campaign.id,
-            body={"member_ids": [new.id, *(item.member_id for item in people)]},
+            body={"member_ids": [member.id, *(item.member_id for item in signers)]},
         ).asked
         == 4
     )
@@ -89,7 +89,7 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
         exhibit = call("campaigns.add_exhibit", campaign.id, body=exhibit_body)
     assert call("campaigns.download_exhibit", exhibit.id).payload.read() == b"clip"
 
-    for item, title in zip(people, ("Harbour", "Lantern", "Snowfield"), strict=True):
+    for item, title in zip(signers, ("Harbour", "Lantern", "Snowfield"), strict=True):
         db.run(
             campaigns.answer_invitation, item, campaign_id=campaign.id, member_id=item.member_id, join=True
         )
@@ -106,13 +106,13 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
     )
     assert "Yet, in" in str(revision.document.to_dict())
     vote = call("rounds.open_round", revision.id, body={"rule": "2/3", "deadline": in_days(3)})
-    later = call(
+    extended = call(
         "rounds.extend_round",
         vote.id,
         body={"deadline": in_days(4), "reason": "Holidays."},
         if_match=call.etag,
     )
-    assert later.deadline > vote.deadline
+    assert extended.deadline > vote.deadline
     assert not call("rounds.get_quorum", vote.id).reached
 
     for item in islice(demo_after_issue._signatories(), 2):
@@ -143,7 +143,7 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
     (issue,) = call("letters.list_issues", campaign.id).items
     pdf = call("letters.download_edition", issue.id, "addressee").payload.read()
     assert call("public.verify", body={"sha256": sha256(pdf).hexdigest()}).reference == issue.reference
-    for channel, end, details in (
+    for channel, outcome, details in (
         ("courier", "confirm", {"proof": file("受領書.txt", "ok")}),
         ("email", "fail", {"note": "Back."}),
     ):
@@ -155,7 +155,7 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
             delivery.id,
             body={"at": in_days(0), "slip": file("slip.txt", "out")},
         )
-        call(f"deliveries.{end}_delivery", delivery.id, body={"at": in_days(0), **details})
+        call(f"deliveries.{outcome}_delivery", delivery.id, body={"at": in_days(0), **details})
     assert [item.state for item in call("deliveries.list_deliveries", campaign.id).items] == [
         "confirmed",
         "failed",

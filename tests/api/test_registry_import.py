@@ -18,7 +18,7 @@ def test_member_import_api_reports_warnings_and_applies_options(api):
     body = {"file": FILE, "options": options}
     digest = api.post(DIFFERENCE, json=body).json["digest"]
     imported = api.post("/api/v1/registry/import", json=body | {"digest": digest}).json
-    assert [(new["names"], new["country"]) for new in imported["members"]] == [
+    assert [(member["names"], member["country"]) for member in imported["members"]] == [
         ({"en": "Kestrel Films"}, "GB")
     ]
     assert imported["report"]["warnings"] == []

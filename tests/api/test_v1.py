@@ -76,11 +76,11 @@ def test_api_errors_are_returned_as_problem_json(app: Flask) -> None:
 
 
 def test_api_docs_page_lists_every_route(app: Flask) -> None:
-    listed = app.test_client().get("/api/docs").text
+    page = app.test_client().get("/api/docs").text
     rules = [rule for rule in app.url_map.iter_rules() if rule.rule.startswith("/api/v1/")]
     assert rules
     for rule in rules:
-        assert rule.rule.removeprefix("/api/v1").replace("<", "{").replace(">", "}") in listed
+        assert rule.rule.removeprefix("/api/v1").replace("<", "{").replace(">", "}") in page
 
 
 # --- management pages -----------------------------------------------------------------------------
@@ -112,9 +112,9 @@ def test_administrator_can_register_and_manage_webhook_in_browser(
     )
     assert created.status_code == 200
     assert "whsec_" in created.text
-    listed = admin.get("/api/webhooks").text
-    assert "whsec_" not in listed
-    assert "https://hooks.example/rensho" in listed
+    list_page = admin.get("/api/webhooks").text
+    assert "whsec_" not in list_page
+    assert "https://hooks.example/rensho" in list_page
     for url in ("http://hooks.example/", "http://127.0.0.1/", "file:///etc/passwd", ""):
         assert submit(admin, "/api/webhooks", url=url).status_code == 422
     from portal.api.webhooks import service as webhooks

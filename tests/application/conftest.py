@@ -123,17 +123,19 @@ def personas(app: Flask, installation: Installation) -> Mapping[str, Persona]:
 def crawl_as(installation: Installation, personas: Mapping[str, Persona]) -> Callable[[str], CrawlResult]:
     """Return a function that crawls all pages a persona can reach, linked or not. Results are cached."""
 
-    def read(name: str) -> CrawlResult:
+    def crawl_once(name: str) -> CrawlResult:
         if name not in installation.crawls:
             client = sign_in(installation.app, personas[name])
             before = digests(installation)
             result = installation.crawls[name] = crawl(
                 client, ["/", *list_parameterless_urls(installation.app)]
             )
-            result.changed = [table for table, now in digests(installation).items() if now != before[table]]
+            result.changed = [
+                table for table, digest in digests(installation).items() if digest != before[table]
+            ]
         return installation.crawls[name]
 
-    return read
+    return crawl_once
 
 
 def sign_in(app: Flask, persona: Persona) -> ValidatingClient:

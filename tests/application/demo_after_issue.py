@@ -1,4 +1,4 @@
-"""Run the demo campaign to its end: carried, countersigned, issued, published, delivered and answered."""
+"""Run the demo campaign to its end: approved, countersigned, issued, published, delivered and answered."""
 
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -23,10 +23,10 @@ from portal.signoffs import service as signoffs
 def finish_demo_campaign(app: Flask) -> None:
     """Approve, countersign, issue and publish the demo's letter, and add its correspondence."""
     installation, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
-    letter_id, voters = approve_and_countersign()
+    letter_id, signers = approve_and_countersign()
     issue = scenario.issue_letter(_staff(Role.case_manager), letter_id, installation, worker)
     db.run(letters.publish_issue, _staff(Role.case_manager), issue_id=issue.id)
-    _correspond(app, issue.id, voters[0])
+    _correspond(app, issue.id, signers[0])
     worker.drain(datetime.now(UTC))
 
 
@@ -36,15 +36,15 @@ def approve_and_countersign() -> tuple[str, list[Actor]]:
         round_id, letter_id = connection.execute(
             sa.text("SELECT id, letter_id FROM round WHERE state = 'open'")
         ).one()
-    voters = list(_signatories())
-    for act in voters:
+    signers = list(_signatories())
+    for act in signers:
         if not db.read(lambda session, act: signoffs.get_verdict(session, round_id, act.at), act).reached:
             _approve(act, round_id)
     staff, officer = _staff(Role.case_manager), _staff(Role.officer)
     round_ = db.run(signoffs.close_round, staff, round_id=round_id)
     digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
     db.run(signoffs.countersign_letter, officer, round_id=round_id, **digests)
-    return letter_id, voters
+    return letter_id, signers
 
 
 def _signatories() -> Iterator[Actor]:
@@ -60,6 +60,7 @@ def _signatories() -> Iterator[Actor]:
 
 
 def _staff(role: Role) -> Actor:
+    """Return an actor for the first staff user with *role*."""
     seats = db.read(lambda session, _act: members.list_active_seats(session, None, role), _system())
     return scenario.actor_for_seat(seats[0], datetime.now(UTC))
 
@@ -76,6 +77,7 @@ def _approve(act: Actor, round_id: str) -> None:
 
 
 def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
+    """Add a delivery on each channel, a response, an inquiry, a mandate and a correction."""
     staff = _staff(Role.case_manager)
     files = app.extensions["rensho-house"].files
     for channel in DeliveryChannel:
@@ -127,7 +129,7 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
         file=Attachment("answer.pdf", files.put(b"answer")),
     )
     campaign_id = db.read(letters.get_issue, staff, issue_id).campaign_id
-    raised = db.run(
+    inquiry = db.run(
         correspondence.raise_inquiry,
         member,
         campaign_id=campaign_id,
@@ -135,7 +137,7 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
         url="https://video.example/1",
         exhibits=[Attachment("clip.mp4", files.put(b"clip"))],
     )
-    db.run(correspondence.forward_inquiry, staff, inquiry_id=raised.id)
+    db.run(correspondence.forward_inquiry, staff, inquiry_id=inquiry.id)
     db.run(mandates.set_mandate, member, campaign_id=campaign_id, given=True)
     correction = {
         "en": "Exhibit 2 was captured a day later.",

@@ -126,16 +126,16 @@ def _check_forms(root: Element) -> Iterator[str]:
 
 
 def _check_labels(root: Element) -> Iterator[str]:
-    labelled = {element.get("for") for element in root.iter("label")}
-    inside = {child for label in root.iter("label") for child in label.iter()}
+    label_targets = {element.get("for") for element in root.iter("label")}
+    in_label = {child for label in root.iter("label") for child in label.iter()}
     for element in root.iter():
         if element.tag not in {"input", "select", "textarea"} or element.get("type", "text") in _NO_LABEL:
             continue
         if "hidden" in element.attrib:
             continue
-        if element.get("aria-label") or element.get("aria-labelledby") or element in inside:
+        if element.get("aria-label") or element.get("aria-labelledby") or element in in_label:
             continue
-        if element.get("id") is None or element.get("id") not in labelled:
+        if element.get("id") is None or element.get("id") not in label_targets:
             yield f"{element.tag} {element.get('name')!r} has no label"
     for element in root.iter("button"):
         if not text_of(element) and not element.get("aria-label"):

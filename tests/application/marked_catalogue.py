@@ -106,7 +106,7 @@ class Corpus:
         for clause in load_builtin_clauses():
             values.update(_leaves([*clause.text.values(), *clause.keep.values()]))  # Each as one line.
             values.update(_leaves([to_plain_text(text, notes=False) for text in clause.text.values()]))
-            values.update(words for some in clause.keep.values() for words in some)
+            values.update(phrase for phrases in clause.keep.values() for phrase in phrases)
         for tag in ("en", "ja"):
             values.update(dates.get_babel_locale(tag).territories.values())
             values.update(str(name) for name in Locale.parse(tag).languages.values())
@@ -143,17 +143,17 @@ class Corpus:
             return ""
         if text.endswith("…") and f"\n{text[:-1].rstrip()}" in self._joined:  # Data truncated in a chart.
             return ""
-        for words in self._words:  # Long strings first: they may contain a reference or URL.
-            if len(words) < 12:
+        for value in self._words:  # Long strings first: they may contain a reference or URL.
+            if len(value) < 12:
                 break
-            if words in text:
-                text = text.replace(words, " ")
+            if value in text:
+                text = text.replace(value, " ")
         text = _MACHINE_TEXT.sub(" ", text)
-        for words in (*SAME_EVERYWHERE, *self._words):
+        for value in (*SAME_EVERYWHERE, *self._words):
             if not _WORD.search(text):
                 return ""
-            if words in text:
-                text = re.sub(rf"(?<![a-zA-Z]){re.escape(words)}(?![a-zA-Z])", " ", text)
+            if value in text:
+                text = re.sub(rf"(?<![a-zA-Z]){re.escape(value)}(?![a-zA-Z])", " ", text)
         return text if _WORD.search(text) else ""
 
 
@@ -191,12 +191,12 @@ def outside_marks(text: str, depth: int = 0) -> tuple[str, int]:
 
 def find_untranslated(root: Element, corpus: Corpus) -> list[str]:
     """Return a page's visible or accessible texts that are neither translated nor data."""
-    untranslated, depth, own = [], 0, root.get("lang", "")
+    untranslated, depth, lang = [], 0, root.get("lang", "")
 
     def walk(element: Element, is_exempt: bool, is_excerpt: bool) -> Iterator[str]:
         if not isinstance(element.tag, str):
             return
-        is_exempt = is_exempt or element.tag in UNTRANSLATED_TAGS or element.get("lang", own) != own
+        is_exempt = is_exempt or element.tag in UNTRANSLATED_TAGS or element.get("lang", lang) != lang
         is_exempt = (
             is_exempt or element.get("class") == "word"
         )  # Glossary terms, which are written in each language.

@@ -48,7 +48,7 @@ def client_with_new_seat(app: Flask, act: Actor) -> ValidatingClient:
     seat_id = new_id()
     roles = sorted(role.value for role in act.roles)
     now = datetime.now(UTC)
-    name = sa.text("SELECT name FROM person WHERE id = :id")
+    name_query = sa.text("SELECT name FROM person WHERE id = :id")
 
     def insert_seat(session, _act):
         insert(
@@ -69,7 +69,7 @@ def client_with_new_seat(app: Flask, act: Actor) -> ValidatingClient:
             vouched=True,
             basis="Director",
             verified_at=now,
-            verified_name=session.scalar(name, {"id": act.person_id}),
+            verified_name=session.scalar(name_query, {"id": act.person_id}),
         )
 
     db.run(insert_seat, act)
@@ -79,9 +79,9 @@ def client_with_new_seat(app: Flask, act: Actor) -> ValidatingClient:
 
 def client_of(app: Flask, act: Actor) -> ValidatingClient:
     """Return a client signed in as the user of *act*, in their existing seat."""
-    now = system_actor(datetime.now(UTC))
-    mine = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
-    seat_id = db.read(lambda session, _act: session.scalar(mine, {"person": act.person_id}), now)
+    system = system_actor(datetime.now(UTC))
+    query = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
+    seat_id = db.read(lambda session, _act: session.scalar(query, {"person": act.person_id}), system)
     client: ValidatingClient = client_for(app, act.person_id, seat_id)
     return client
 

@@ -69,8 +69,8 @@ def insert_old_seats(database):
 
 def test_migration_converts_seat_authority_to_claims_and_back(empty_database):
     config = db.migrations._build_alembic_config()
-    before = ScriptDirectory.from_config(config).get_revision("0013").down_revision
-    db.run_migrations(empty_database, before)
+    old_revision = ScriptDirectory.from_config(config).get_revision("0013").down_revision
+    db.run_migrations(empty_database, old_revision)
     insert_old_seats(empty_database)
     seats = "SELECT id, authority, verified_by, verified_name FROM seat ORDER BY id"
     original = fetch_rows(empty_database, seats)
@@ -86,7 +86,7 @@ def test_migration_converts_seat_authority_to_claims_and_back(empty_database):
     assert "authority" not in {
         column["name"] for column in sa.inspect(empty_database.write).get_columns("seat")
     }
-    db.run_migrations(empty_database, before, down=True)
+    db.run_migrations(empty_database, old_revision, down=True)
     # A verification that had no effect must not gain one in the downgrade.
     assert [row for row in fetch_rows(empty_database, seats) if row[0] in "abd"] == [
         row for row in original if row[0] in "abd"

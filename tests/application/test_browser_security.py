@@ -125,11 +125,11 @@ def test_development_urls_return_404_in_production(public_portal: Flask, url: st
 
 @pytest.mark.asvs("13.4.2", "16.5.1", "16.3.4")
 def test_unhandled_error_details_are_logged_but_hidden_from_response(public_portal: Flask, caplog) -> None:
-    def breaks() -> str:
+    def failing_view() -> str:
         raise RuntimeError("SELECT secret FROM table")
 
-    breaks.access = PUBLIC  # type: ignore[attr-defined]
-    public_portal.add_url_rule("/breaks", "breaks", breaks)
+    failing_view.access = PUBLIC  # type: ignore[attr-defined]
+    public_portal.add_url_rule("/breaks", "breaks", failing_view)
     response = public_portal.test_client().get("/breaks", **HOST)
     assert response.status_code == 500
     assert not public_portal.debug

@@ -22,7 +22,7 @@ def test_downgrade_reopens_work_claims_that_old_schema_cannot_represent(empty_da
     by_member = {"member_id": first, "owner_ids": None}
     by_staff = {"member_id": None, "answer": None}
 
-    def decide(session, _act):
+    def insert_claims(session, _act):
         for key, values in (
             ("joint", {**by_member, "answer": ClaimAnswer(ours=True).as_json()}),
             ("given up", {**by_member, "answer": ClaimAnswer(ours=True).as_json()}),
@@ -40,10 +40,10 @@ def test_downgrade_reopens_work_claims_that_old_schema_cannot_represent(empty_da
                 **values,
             )
 
-    db.run(decide, scenario.staff)
+    db.run(insert_claims, scenario.staff)
     (migration,) = (path for path in VERSIONS if path.stem.endswith("claims_in_full"))
-    before = VERSIONS[VERSIONS.index(migration) - 1].name[:4]
-    db.run_migrations(empty_database, before, down=True)
+    old_revision = VERSIONS[VERSIONS.index(migration) - 1].name[:4]
+    db.run_migrations(empty_database, old_revision, down=True)
     with empty_database.write.connect() as connection:
         remaining = connection.scalars(sa.text("SELECT key FROM works_claim ORDER BY key")).all()
         assert remaining == ["before", "joint", "of both"]

@@ -106,16 +106,16 @@ def filter_chart_classes(names: set[str]) -> set[str]:
 
 @pytest.mark.integration
 def test_every_css_class_in_templates_is_styled_and_every_style_is_used() -> None:
-    sheet = assets.bundle_css(ROOT / "static")
-    styled = set(re.findall(r"\.([a-z][\w-]*)", re.sub(r"\{[^{}]*\}", "{}", sheet)))
+    css = assets.bundle_css(ROOT / "static")
+    styled = set(re.findall(r"\.([a-z][\w-]*)", re.sub(r"\{[^{}]*\}", "{}", css)))
     source = "".join(path.read_text("utf-8") for path in TEMPLATES.rglob("*.html"))
     source += (TEMPLATES / "mail" / "layout.jinja").read_text("utf-8")
     source += "".join(path.read_text("utf-8") for path in (ROOT / "static" / "js").glob("*.js"))
     source += "".join(path.read_text("utf-8") for path in (ROOT / "portal").rglob("*.py"))
     unused = styled - set(re.findall(r"[\w-]+", source))
     # Templates build the names of tones and states, such as st-good, note-wait and task-now.
-    built = {name for name in unused if re.search(rf"{re.escape(name.rpartition('-')[0])}-\{{\{{", source)}
-    assert unused - built - filter_chart_classes(unused) == set()
+    dynamic = {name for name in unused if re.search(rf"{re.escape(name.rpartition('-')[0])}-\{{\{{", source)}
+    assert unused - dynamic - filter_chart_classes(unused) == set()
     assert find_css_classes("".join(p.read_text("utf-8") for p in TEMPLATES.rglob("*.html"))) - styled <= {
         "digest"
     }

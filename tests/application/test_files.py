@@ -35,36 +35,36 @@ def test_every_stored_file_named_in_database_is_protected_from_cleanup(app, whic
         else (installation.passing, db.TEMPORARY_FILES)
     )
     stored = {"sha256:" + file.name.replace("/", "") for file in store.place.names()}
-    needed = db.read(list_referenced_digests, system_actor(AT), where=where)
-    assert stored & _find_digests_in_database() <= needed
-    assert which == "passing" or stored & needed  # The demo has at least the exhibits' files.
+    referenced = db.read(list_referenced_digests, system_actor(AT), where=where)
+    assert stored & _find_digests_in_database() <= referenced
+    assert which == "passing" or stored & referenced  # The demo has at least the exhibits' files.
 
 
 def test_file_cleanup_deletes_orphans_and_keeps_referenced_files(app):
     installation = app.extensions["rensho-house"]
     orphan = installation.files.put(b"left by a request that was rejected")
-    before = db.read(lambda session, _act: list_required_digests(session), system_actor(AT))
+    required = db.read(lambda session, _act: list_required_digests(session), system_actor(AT))
     # Run only this job, because other tests share the installation.
-    (sweep,) = [job for job in app.extensions["rensho-worker"]()._schedule if job.kind == "files.sweep"]
-    sweep.handler(system_actor(AT + timedelta(days=3)), {})
+    (cleanup,) = [job for job in app.extensions["rensho-worker"]()._schedule if job.kind == "files.sweep"]
+    cleanup.handler(system_actor(AT + timedelta(days=3)), {})
     stored = {file.name for file in installation.files.place.names()}
     assert f"{orphan[7:9]}/{orphan[9:]}" not in stored
-    assert {f"{digest[7:9]}/{digest[9:]}" for digest in before} <= stored
+    assert {f"{digest[7:9]}/{digest[9:]}" for digest in required} <= stored
 
 
 def test_stored_file_check_reports_digest_of_corrupted_file(app):
     installation = app.extensions["rensho-house"]
     actor = system_actor(AT)
-    needed = db.read(lambda session, _act: list_required_digests(session), actor)
-    (intact,) = verify_stored_files(needed, installation.files)
+    required = db.read(lambda session, _act: list_required_digests(session), actor)
+    (intact,) = verify_stored_files(required, installation.files)
     assert intact[0]
     assert isinstance(installation.files.place, FolderBackend)
-    digest = min(needed)
+    digest = min(required)
     path = installation.files.place.path / digest[7:9] / digest[9:]
     data = path.read_bytes()
     try:
         path.write_bytes(b"x" + data[1:])
-        (finding,) = verify_stored_files(needed, installation.files)
+        (finding,) = verify_stored_files(required, installation.files)
     finally:
         path.write_bytes(data)
     assert not finding[0]

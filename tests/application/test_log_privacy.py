@@ -117,10 +117,10 @@ def load_entry_contents(database: db.Database) -> Sequence[tuple[int, str]]:
 
 @pytest.mark.asvs("14.2.4", "16.2.5")
 def test_public_log_reveals_no_member_user_or_work_data(app: Flask, installation: Installation) -> None:
-    words = load_confidential_values(installation.database)
-    assert len(words) > 50
+    secrets = load_confidential_values(installation.database)
+    assert len(secrets) > 50
     leaks = {
-        url: find_leaks(data.decode("utf-8", "ignore"), words)
+        url: find_leaks(data.decode("utf-8", "ignore"), secrets)
         for url, data in served(app, installation.database)
     }
     assert len(leaks) > 100
@@ -157,10 +157,10 @@ def test_no_log_entry_contains_unsalted_digest_of_its_content(installation: Inst
 
 
 def test_leak_search_finds_member_data_in_confidential_log_content(installation: Installation) -> None:
-    words = load_confidential_values(installation.database)
+    secrets = load_confidential_values(installation.database)
     entries = load_entry_contents(installation.database)
     # About half contain such data. The number of sign-in entries depends on which tests ran earlier.
-    assert sum(bool(find_leaks(content, words)) for _, content in entries) > len(entries) / 3
+    assert sum(bool(find_leaks(content, secrets)) for _, content in entries) > len(entries) / 3
     assert any("tally" in content or "works" in content for _, content in entries)
 
 
@@ -181,11 +181,11 @@ def test_leak_search_finds_member_name_only_when_log_entry_is_public(
             act = system_actor(datetime.now(UTC))
             db.run(use_case, act)
             db.run(log.sign_checkpoint, act, key=app.extensions["rensho-log-key"])
-            words = load_confidential_values(db.get_database())
+            secrets = load_confidential_values(db.get_database())
             leaks = {
                 url
                 for url, data in served(app, db.get_database())
-                if find_leaks(data.decode("utf-8", "ignore"), words)
+                if find_leaks(data.decode("utf-8", "ignore"), secrets)
             }
         urls = {"/log?before=1", "/log/entry/0", "/log/proof/0 (extra)", "/log/tile/entries/000.p/1"}
         assert leaks == (urls if is_public else set())

@@ -59,7 +59,7 @@ def test_no_page_shows_untranslated_text(app: Flask, corpus: Corpus, personas, n
             sign_in(app, personas[name]), ["/", *list_parameterless_urls(app)], check_response, alike_pages=1
         )
     assert len(checked) > 4
-    assert not untranslated, "\n".join(f"{where}: {text}" for text, where in untranslated.items())
+    assert not untranslated, "\n".join(f"{location}: {text}" for text, location in untranslated.items())
 
 
 def test_no_error_page_shows_untranslated_text(app: Flask, corpus: Corpus, personas) -> None:

@@ -32,11 +32,11 @@ def empty_database(request, tmp_path):
             connection.exec_driver_sql(f"CREATE DATABASE {name}")
         admin.dispose()
         database = db.Database(cluster % name)
-    before = db.engines._current
+    previous = db.engines._current
     db.set_database(database)
     load_models()
     yield database
-    db.set_database(before)
+    db.set_database(previous)
     database.dispose()
 
 

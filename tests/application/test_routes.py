@@ -105,13 +105,13 @@ def test_every_parameterless_url_returns_an_expected_status(app: Flask, crawl_as
 def test_no_link_shown_to_a_user_returns_an_error(crawl_as, name: str) -> None:
     """The client also validates the HTML of every page that it fetches."""
     result = crawl_as(name)
-    followed = {
+    statuses = {
         url: response.status_code
         for url, response in result.answers.items()
         if result.led_to.get(url, "/styleguide") != "/styleguide"  # Its links are examples.
     }
-    assert len(followed) > 4
-    assert {f"{result.led_to[url]}: {url}": status for url, status in followed.items() if status >= 400} == {}
+    assert len(statuses) > 4
+    assert {f"{result.led_to[url]}: {url}": status for url, status in statuses.items() if status >= 400} == {}
 
 
 @pytest.mark.parametrize("url", ["/static/img/mark.svg", "/static/vendor/VENDOR.toml"])
@@ -185,18 +185,18 @@ def test_another_members_resource_returns_404_like_an_unknown_id(
 ) -> None:
     """The response must not reveal that the resource exists, whatever the user's role."""
     client = sign_in(app, personas[visitor])
-    tried = 0
+    checked = 0
     for rule, table in list_single_id_routes(app):
         if "GET" not in (rule.methods or ()):
             continue
-        for key in list_member_row_ids(installation, table, personas[owner].member_id):
-            path = re.sub(r"<[^>]+>", key, rule.rule)
+        for row_id in list_member_row_ids(installation, table, personas[owner].member_id):
+            path = re.sub(r"<[^>]+>", row_id, rule.rule)
             response = client.get(path)
             assert response.status_code == 404, f"{path} → {response.status_code}"
-            absent = client.get(re.sub(r"<[^>]+>", "f" * 32, rule.rule))
-            assert absent.status_code == response.status_code, f"{path}: differs from an unknown ID"
-            tried += 1
-    assert tried > 0
+            unknown = client.get(re.sub(r"<[^>]+>", "f" * 32, rule.rule))
+            assert unknown.status_code == response.status_code, f"{path}: differs from an unknown ID"
+            checked += 1
+    assert checked > 0
 
 
 @SINGLE_STATE

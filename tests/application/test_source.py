@@ -112,7 +112,7 @@ def test_source_does_not_use_md5_or_sha1_for_security() -> None:
 
 
 @pytest.mark.asvs("1.2.9")
-def test_source_builds_no_regex_from_unescaped_input() -> None:
+def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
     """A pattern is a literal, or interpolates only escaped text or the application's own constants."""
     functions = {"compile", "sub", "subn", "search", "match", "fullmatch", "findall", "finditer", "split"}
     matches = {

@@ -109,17 +109,17 @@ def test_pages_use_added_language_and_its_text_direction(rendered: dict) -> None
 def test_language_switcher_lists_added_languages_by_native_name(rendered: dict) -> None:
     switcher = re.search(r'<select id="shown-language".*?</select>', rendered["pages"]["en"], re.DOTALL)
     assert switcher is not None
-    offered = dict(re.findall(r'<option value="([^"]+)" lang="\1"(?: selected)?>([^<]+)<', switcher.group()))
-    assert offered == {
+    options = dict(re.findall(r'<option value="([^"]+)" lang="\1"(?: selected)?>([^<]+)<', switcher.group()))
+    assert options == {
         "en": "English",
         "ar": "العربية",
         "ja": "日本語",
         "pl": "Polski",
         "pt-BR": "Português (Brasil)",
     }
-    form = re.search(r'<select[^>]*id="language".*?</select>', rendered["account"], re.DOTALL)
-    assert form is not None
-    assert re.findall(r'value="([^"]+)"', form.group()) == ["en", "ar", "ja", "pl", "pt-BR"]
+    select = re.search(r'<select[^>]*id="language".*?</select>', rendered["account"], re.DOTALL)
+    assert select is not None
+    assert re.findall(r'value="([^"]+)"', select.group()) == ["en", "ar", "ja", "pl", "pt-BR"]
 
 
 def test_added_language_uses_its_own_plural_forms(rendered: dict) -> None:

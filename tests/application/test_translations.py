@@ -97,7 +97,7 @@ def test_vocabulary_check_reports_vote_in_page_messages(text: str, path: str, is
 
 
 @pytest.mark.integration
-def test_missing_translations_fail_only_a_catalogue_declared_complete(
+def test_missing_translations_fail_check_only_if_catalogue_is_declared_complete(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert translations.main(["--collect", "fr"], tmp_path) == 0

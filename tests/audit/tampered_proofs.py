@@ -8,10 +8,10 @@ LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/= \n�
 
 
 def _mutate_character(lines: list[str], _other: list[str], rng: Random) -> None:
-    at = rng.randrange(len(lines))
-    offset = rng.randrange(len(lines[at]) + 1)
+    row = rng.randrange(len(lines))
+    offset = rng.randrange(len(lines[row]) + 1)
     cut = rng.choice((0, 1, 1, 1, 2))
-    lines[at] = lines[at][:offset] + rng.choice(("", rng.choice(LETTERS))) + lines[at][offset + cut :]
+    lines[row] = lines[row][:offset] + rng.choice(("", rng.choice(LETTERS))) + lines[row][offset + cut :]
 
 
 def _delete_line(lines: list[str], _other: list[str], rng: Random) -> None:
@@ -19,8 +19,8 @@ def _delete_line(lines: list[str], _other: list[str], rng: Random) -> None:
 
 
 def _duplicate_line(lines: list[str], _other: list[str], rng: Random) -> None:
-    at = rng.randrange(len(lines) - 2)  # Skip the signature line: duplicating it is valid.
-    lines.insert(at, lines[at])
+    index = rng.randrange(len(lines) - 2)  # Skip the signature line: duplicating it is valid.
+    lines.insert(index, lines[index])
 
 
 def _swap_lines(lines: list[str], _other: list[str], rng: Random) -> None:
@@ -34,18 +34,18 @@ def _splice_other_proof(lines: list[str], other: list[str], rng: Random) -> None
 
 def _flip_bit(lines: list[str], _other: list[str], rng: Random) -> None:
     """Flip one bit in a base64 value and re-encode it correctly."""
-    at = rng.choice([number for number, line in enumerate(lines) if len(line) >= 44 and line[:1] != "—"])
-    word, gap, text = lines[at].rpartition(" ")
+    index = rng.choice([number for number, line in enumerate(lines) if len(line) >= 44 and line[:1] != "—"])
+    word, gap, text = lines[index].rpartition(" ")
     data = bytearray(base64.b64decode(text))
     data[rng.randrange(len(data))] ^= 1 << rng.randrange(8)
-    lines[at] = word + gap + base64.b64encode(data).decode()
+    lines[index] = word + gap + base64.b64encode(data).decode()
 
 
 def _change_number(lines: list[str], _other: list[str], rng: Random) -> None:
     """Change the index or the tree size."""
-    at = rng.choice([number for number, line in enumerate(lines) if line.rpartition(" ")[2].isdigit()])
-    word, gap, number = lines[at].rpartition(" ")
-    lines[at] = word + gap + str(max(0, int(number) + rng.choice((-2, -1, 1, 2, 256, 1 << 32, 1 << 63))))
+    index = rng.choice([number for number, line in enumerate(lines) if line.rpartition(" ")[2].isdigit()])
+    word, gap, number = lines[index].rpartition(" ")
+    lines[index] = word + gap + str(max(0, int(number) + rng.choice((-2, -1, 1, 2, 256, 1 << 32, 1 << 63))))
 
 
 def _truncate(lines: list[str], _other: list[str], rng: Random) -> None:

@@ -24,6 +24,7 @@ def key(tmp_path):
 
 
 def grow(key, count):
+    """Append *count* entries and sign a checkpoint."""
     db.run(write, ACT, count=count)
     db.run(log.sign_checkpoint, ACT, key=key)
 
@@ -57,22 +58,22 @@ def test_witness_cosigns_once_a_day_while_the_log_grows(database, key, kind):
     for position, size in ((4, 5), (5, 13)):
         files = db.read(attestation.build_attestation_files, ACT, position=position)
         proof = TlogProof.parse(files[f"{size}/entry-{position}.tlog-proof"].decode())
-        point = proof.verify(merkle.leaf_hash(proof.extra), Verifier.parse(key.vkey))
-        assert Cosigner.parse(witness.vkey).cosignature(point.text(), proof.checkpoint.split("\n\n")[1])
+        checkpoint = proof.verify(merkle.leaf_hash(proof.extra), Verifier.parse(key.vkey))
+        assert Cosigner.parse(witness.vkey).cosignature(checkpoint.text(), proof.checkpoint.split("\n\n")[1])
         assert "unknown.example" not in proof.checkpoint
     with pytest.raises(NotFound):
         db.read(attestation.build_attestation_files, ACT, position=13)
 
 
 def test_failed_witness_blocks_no_other_and_later_cosigns_the_same_checkpoint(database, key):
-    with FakeWitness(key.vkey, "away") as away, FakeWitness(key.vkey, "there") as there:
+    with FakeWitness(key.vkey, "away") as down, FakeWitness(key.vkey, "there") as up:
         grow(key, 5)
-        away.instead = 503, ""
-        attest(away, there)
+        down.instead = 503, ""
+        attest(down, up)
         assert attested_sizes() == {"there": 5}
         grow(key, 2)
-        away.instead = None
-        assert (attest(away, there, hours=1), attested_sizes()) == ({"away": None}, {"away": 5, "there": 5})
+        down.instead = None
+        assert (attest(down, up, hours=1), attested_sizes()) == ({"away": None}, {"away": 5, "there": 5})
 
 
 def test_lost_cosignature_is_requested_again(database, key):
@@ -118,7 +119,7 @@ def test_cosignature_with_wrong_time_or_forged_signature_is_not_stored(database,
 
 
 def test_invalid_witness_key_is_rejected(key):
-    good = FakeWitness(key.vkey).vkey
-    for vkey in ("", "w", key.vkey, good[:-4], "other" + good):
+    valid_key = FakeWitness(key.vkey).vkey
+    for vkey in ("", "w", key.vkey, valid_key[:-4], "other" + valid_key):
         with pytest.raises(NoteError, match="not a cosignature key"):
             Cosigner.parse(vkey)

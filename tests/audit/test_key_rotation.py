@@ -26,18 +26,18 @@ def test_old_and_new_log_keys_both_sign_until_the_old_key_is_removed(database, p
     old = load_or_make_signer(path, ORIGIN)
     db.run(lambda s, a: add(s, a, count=3), ACT)
     db.run(sign, ACT, key=old)
-    early = proof("letters:letter:issued", "s1")
+    early_proof = proof("letters:letter:issued", "s1")
     new = rotate(path)
     assert new.vkey != old.vkey
     assert (new.original_verifier, new.verifiers) == (old.verifier, (new.verifier, old.verifier))
 
     db.run(lambda s, a: add(s, a, count=1, start=3), ACT)
-    both = db.run(sign, ACT, key=new).text
-    assert verify_checkpoint(both, old.verifier) == verify_checkpoint(both, new.verifier)
-    assert verify_checkpoint(both, new.verifier).size == 4
-    late = proof("letters:letter:issued", "s1")
-    leaf = merkle.leaf_hash(late.extra)
-    assert late.verify(leaf, old.verifier) == late.verify(leaf, new.verifier)
+    dual_signed = db.run(sign, ACT, key=new).text
+    assert verify_checkpoint(dual_signed, old.verifier) == verify_checkpoint(dual_signed, new.verifier)
+    assert verify_checkpoint(dual_signed, new.verifier).size == 4
+    late_proof = proof("letters:letter:issued", "s1")
+    leaf = merkle.leaf_hash(late_proof.extra)
+    assert late_proof.verify(leaf, old.verifier) == late_proof.verify(leaf, new.verifier)
     # A process that has not been restarted keeps signing with only the old key. Neither process fails.
     db.run(lambda s, a: add(s, a, count=1, start=4), ACT)
     assert verify_checkpoint(db.run(sign, ACT, key=old).text, old.verifier).size == 5
@@ -51,11 +51,11 @@ def test_old_and_new_log_keys_both_sign_until_the_old_key_is_removed(database, p
     with pytest.raises(NoteError):
         verify_checkpoint(text, old.verifier)
     assert check(new_only).is_intact, [str(problem) for problem in check(new_only).problems]
-    served = db.read(
+    served_proof = db.read(
         lambda s, _a: log.find_inclusion_proof(s, "letters:letter:issued", "s1", vkey=old.vkey), ACT
     )
-    assert served.verify(leaf, old.verifier).size == 6  # the last that both signed
-    assert TlogProof.parse(early.text()).verify(leaf, old.verifier).size == 3  # a proof saved earlier
+    assert served_proof.verify(leaf, old.verifier).size == 6  # the last one both keys signed
+    assert TlogProof.parse(early_proof.text()).verify(leaf, old.verifier).size == 3  # a proof saved earlier
 
 
 def test_checkpoint_of_an_unlisted_earlier_key_is_rejected(database, path):
@@ -85,10 +85,10 @@ def test_log_key_cannot_be_rotated_again_until_the_previous_key_is_removed(path)
 def test_interrupted_log_key_rotation_keeps_the_old_key_and_can_be_retried(path, monkeypatch):
     old, write = load_or_make_signer(path, ORIGIN), keys.write_file_atomically
 
-    def interrupted_write(at, data, mode, *, replace):
-        if at == path:
+    def interrupted_write(target, data, mode, *, replace):
+        if target == path:
             raise KeyboardInterrupt
-        write(at, data, mode, replace=replace)
+        write(target, data, mode, replace=replace)
 
     monkeypatch.setattr(keys, "write_file_atomically", interrupted_write)
     with pytest.raises(KeyboardInterrupt):

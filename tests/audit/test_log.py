@@ -34,6 +34,7 @@ def key(tmp_path):
 
 
 def add(session, act, *, count=1, kind="letters:letter:issued", subject="s", start=0):
+    """Append *count* log entries, with subjects numbered from *start*."""
     for n in range(start, start + count):
         log.append(session, act, kind, f"{subject}{n}", {"n": n})
 
@@ -47,10 +48,12 @@ def all_entries(limit=500):
 
 
 def check(key=None):
+    """Run the log's integrity check and return its result."""
     return db.read(lambda session, _act: integrity.verify_log(session, key), ACT)
 
 
 def proof(kind, subject):
+    """Return the inclusion proof of the latest matching entry, or None."""
     return db.read(lambda session, _act: log.find_inclusion_proof(session, kind, subject), ACT)
 
 
@@ -82,7 +85,7 @@ def test_system_log_entries_have_no_person(database):
 
 @pytest.mark.asvs("2.3.3")
 def test_rolled_back_transaction_leaves_no_entries_or_position_gaps(database, key):
-    def fails(session, act):
+    def append_and_fail(session, act):
         add(session, act, count=3)
         session.flush()
         raise ZeroDivisionError
@@ -90,7 +93,7 @@ def test_rolled_back_transaction_leaves_no_entries_or_position_gaps(database, ke
     for count in (1, 2, 5, 1):
         db.run(add, ACT, count=count)
         with pytest.raises(ZeroDivisionError):
-            db.run(fails, ACT)
+            db.run(append_and_fail, ACT)
     assert [e.position for e in all_entries()] == list(range(9))
     assert check(key).is_intact
 
@@ -145,17 +148,17 @@ def test_entry_with_invalid_kind_subject_or_size_is_rejected(database, kind, sub
 
 
 def test_log_entry_is_limited_to_65535_bytes(database):
-    empty = 0
+    overhead = 0
 
     def use_case(session, act, length):
         log.append(session, act, "letters:letter:issued", "s", {"x": "a" * length})
 
     db.run(use_case, ACT, length=1)
-    empty = len(all_entries()[0].data) - 1
-    db.run(use_case, ACT, length=65_535 - empty)
+    overhead = len(all_entries()[0].data) - 1
+    db.run(use_case, ACT, length=65_535 - overhead)
     assert len(all_entries()[1].data) == 65_535
     with pytest.raises(ValueError, match="65536 bytes"):
-        db.run(use_case, ACT, length=65_536 - empty)
+        db.run(use_case, ACT, length=65_536 - overhead)
 
 
 @pytest.mark.parametrize("table", ["log_entry", "log_node", "log_checkpoint"])
@@ -172,16 +175,16 @@ def test_log_tables_reject_update_and_delete(database, key, table, verb):
 def test_inclusion_proofs_verify_and_exist_only_up_to_the_checkpoint(database, key):
     for n in range(7):
         db.run(add, ACT, count=n, start=n * 10)
-    signed = db.run(sign, ACT, key=key)
+    checkpoint = db.run(sign, ACT, key=key)
     db.run(add, ACT, count=4, start=100)  # after the checkpoint
     for entry in all_entries():
         inclusion = proof(entry.kind, entry.subject)
-        if entry.position >= signed.size:
+        if entry.position >= checkpoint.size:
             assert inclusion is None
             continue
         parsed = TlogProof.parse(inclusion.text())
         assert parsed.extra == entry.data
-        assert parsed.verify(merkle.leaf_hash(parsed.extra), key.verifier).size == signed.size
+        assert parsed.verify(merkle.leaf_hash(parsed.extra), key.verifier).size == checkpoint.size
     assert proof("no:such:thing", "s0") is None
 
 
@@ -212,11 +215,11 @@ def test_an_empty_log_can_be_signed_and_grows_from_there(database, key):
 
 
 def test_checkpoint_excludes_entries_of_its_own_transaction(database, key):
-    def both(session, act):
+    def append_and_sign(session, act):
         add(session, act)
         return log.sign_checkpoint(session, act, key)
 
-    assert db.run(both, ACT).size == 0
+    assert db.run(append_and_sign, ACT).size == 0
     assert db.run(sign, ACT, key=key).size == 1
 
 
@@ -229,8 +232,8 @@ def test_checkpoint_signed_after_a_crash_equals_the_one_saved_before(database, k
 
     with pytest.raises(ZeroDivisionError):
         db.run(crash, ACT)
-    remembered = key.memory.read_text()
-    assert db.run(sign, ACT, key=key).text == remembered
+    saved_text = key.memory.read_text()
+    assert db.run(sign, ACT, key=key).text == saved_text
 
 
 def run_startup_check(key):
@@ -241,10 +244,10 @@ def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(databa
     db.run(add, ACT, count=5)
     db.run(sign, ACT, key=key)
     run_startup_check(key)
-    fresh = db.Database(f"sqlite:///{tmp_path / 'old.db'}")  # an old copy: no entries yet
-    with fresh.write.begin() as connection:
+    old_copy = db.Database(f"sqlite:///{tmp_path / 'old.db'}")  # an old copy: no entries yet
+    with old_copy.write.begin() as connection:
         db.Base.metadata.create_all(connection, tables=TABLES)
-    db.set_database(fresh)
+    db.set_database(old_copy)
     with pytest.raises(log.LogInconsistentError, match="has 0 entries, but a signed checkpoint covers 5"):
         run_startup_check(key)
     db.run(add, ACT, count=5, start=50)  # same size, different history
@@ -256,7 +259,7 @@ def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(databa
     assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACT) is None
     assert verify_checkpoint(key.memory.read_text(), key.verifier).size == 5
     assert any("does not match the signed checkpoint" in str(p) for p in check(key).problems)
-    fresh.dispose()
+    old_copy.dispose()
 
 
 @pytest.mark.parametrize(
@@ -269,7 +272,7 @@ def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(databa
 )
 def test_log_checks_pass_during_concurrent_appends_and_signing(database, key, monkeypatch, during):
     """Start-up, ``/readyz`` and ``portal doctor`` check the log while the portal is running."""
-    step, checking_thread = pkgutil.resolve_name(during), threading.current_thread()
+    original, checking_thread = pkgutil.resolve_name(during), threading.current_thread()
 
     def append_and_sign():
         db.run(add, ACT)
@@ -277,9 +280,9 @@ def test_log_checks_pass_during_concurrent_appends_and_signing(database, key, mo
 
     def interleaved(*args):
         if threading.current_thread() is checking_thread:
-            with ThreadPoolExecutor(1) as other:
-                other.submit(append_and_sign).result()
-        return step(*args)
+            with ThreadPoolExecutor(1) as pool:
+                pool.submit(append_and_sign).result()
+        return original(*args)
 
     append_and_sign()
     monkeypatch.setattr(during, interleaved)

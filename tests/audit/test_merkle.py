@@ -11,10 +11,11 @@ from hypothesis import strategies as st
 from portal.audit import merkle
 from portal.config import ROOT
 
-# --- the definition of RFC 6962 §2.1, transcribed literally --- -----------------------------------
+# --- the definition of RFC 6962 §2.1, transcribed literally ---------------------------------------
 
 
 def split(n):
+    """Return the largest power of two that is less than *n*."""
     k = 1
     while k * 2 < n:
         k *= 2
@@ -22,6 +23,7 @@ def split(n):
 
 
 def mth(entries):
+    """Return the Merkle Tree Hash (MTH)."""
     if not entries:
         return sha256(b"").digest()
     if len(entries) == 1:
@@ -113,9 +115,9 @@ def test_consistency_proof_matches_rfc_6962_and_fails_if_altered(entries, data):
     assert proof == subproof(old, entries, True)
     roots = mth(entries[:old]), mth(entries)
     assert merkle.verify_consistency(old, new, *roots, proof)
-    other = mth([b"another history", *entries[1:old]])
-    if other != roots[0]:
-        assert not merkle.verify_consistency(old, new, other, roots[1], proof)
+    forked_root = mth([b"another history", *entries[1:old]])
+    if forked_root != roots[0]:
+        assert not merkle.verify_consistency(old, new, forked_root, roots[1], proof)
     assert not merkle.verify_consistency(old, new, roots[0], sha256(roots[1]).digest(), proof)
     assert not merkle.verify_consistency(old, new, *roots, [*proof, roots[0]])
     if old < new:

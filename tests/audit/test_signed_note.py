@@ -31,6 +31,7 @@ ENTRIES = [f"entry {n}".encode() for n in range(11)]
 
 
 def tree(entries):
+    """Build a Merkle tree and return a function that reads a node by level and index."""
     nodes = {}
     for size, entry in enumerate(entries):
         for level, index, value in merkle.append_leaf(size, merkle.leaf_hash(entry), lambda *key: nodes[key]):
@@ -88,14 +89,14 @@ def test_signed_note_verifies_only_with_its_signers_key(text):
 
 
 def test_unknown_signatures_are_ignored_but_an_invalid_known_one_is_rejected():
-    ours, theirs = SIGNER.sign("text\n"), OTHER.sign("text\n")
-    both = ours + theirs.split("\n\n")[1]
-    assert verify_note(both, [SIGNER.verifier]) == "text\n"
-    wrong = SIGNER.sign("another\n").split("\n\n")[1]
+    note, other_note = SIGNER.sign("text\n"), OTHER.sign("text\n")
+    dual_signed = note + other_note.split("\n\n")[1]
+    assert verify_note(dual_signed, [SIGNER.verifier]) == "text\n"
+    bad_signature = SIGNER.sign("another\n").split("\n\n")[1]
     with pytest.raises(NoteError, match="is invalid"):
-        verify_note(ours + wrong, [SIGNER.verifier])
+        verify_note(note + bad_signature, [SIGNER.verifier])
     same_name_other_key = Signer(SIGNER.name, b"\x09" * 32)
-    assert verify_note(ours + same_name_other_key.sign("text\n").split("\n\n")[1], [SIGNER.verifier])
+    assert verify_note(note + same_name_other_key.sign("text\n").split("\n\n")[1], [SIGNER.verifier])
 
 
 @pytest.mark.parametrize("text", ["", "no end", "tab\tbed\n", "nul\x00\n", "cr\r\n"])

@@ -36,6 +36,7 @@ def tree(hashes: list[bytes]) -> bytes:
 
 
 def write(session, act: Actor, *, count: int) -> None:
+    """Append *count* log entries."""
     for number in range(count):
         log.append(session, act, "tests:entry:written", f"s{number}", {"number": number})
 
@@ -95,6 +96,7 @@ def test_entry_beyond_the_log_returns_404(client: FlaskClient) -> None:
 
 
 def hashes(data: bytes) -> list[bytes]:
+    """Split a tile into its 32-byte hashes."""
     assert len(data) % 32 == 0
     return [data[start : start + 32] for start in range(0, len(data), 32)]
 
@@ -104,12 +106,12 @@ def test_tiles_rebuild_the_root(client: FlaskClient, key: keys.LogKey) -> None:
     first, second = (client.get(f"/log/tile/0/{name}") for name in ("000", "001"))
     assert first.headers["Content-Type"] == "application/octet-stream"
     assert "immutable" in first.headers["Cache-Control"]
-    rest = client.get("/log/tile/0/002.p/88")
-    full, more, partial = hashes(first.data), hashes(second.data), hashes(rest.data)
-    assert (len(full), len(more), len(partial)) == (256, 256, 88)
-    above = hashes(client.get("/log/tile/1/000.p/2").data)
-    assert above == [tree(full), tree(more)]
-    root = node(node(above[0], above[1]), tree(partial))
+    third = client.get("/log/tile/0/002.p/88")
+    tile_0, tile_1, tile_2 = hashes(first.data), hashes(second.data), hashes(third.data)
+    assert (len(tile_0), len(tile_1), len(tile_2)) == (256, 256, 88)
+    level_1 = hashes(client.get("/log/tile/1/000.p/2").data)
+    assert level_1 == [tree(tile_0), tree(tile_1)]
+    root = node(node(level_1[0], level_1[1]), tree(tile_2))
     assert root == verify_checkpoint(client.get("/log/checkpoint").text, key.verifier).root
 
 

@@ -52,6 +52,7 @@ class FakeWitness:
         self.server.server_close()
 
     def add(self, submission):
+        """Handle an add-checkpoint request, and return the response's status and body."""
         header, note = submission.split("\n\n", 1)
         old, *lines = header.split("\n")
         try:
@@ -69,6 +70,7 @@ class FakeWitness:
         return 200, f"— unknown.example {b64encode(bytes(76)).decode()}\n{self.line(checkpoint)}"
 
     def line(self, checkpoint):
+        """Return the cosignature line for *checkpoint*."""
         now = int(time.time() + self.clock_offset)
         message = f"cosignature/v1\ntime {now}\n{checkpoint.text()}".encode()
         if self.kind == 6:

@@ -91,7 +91,7 @@ def test_account_recovery_permanently_revokes_earlier_tokens(database, kind):
     act = create_user()
     stolen, unrelated = token(act).secret, token().secret
     db.run(activity.record_account_event, now(), person_id=act.person_id, kind=activity.EventKind(kind))
-    new = token(replace(act, at=now().at)).secret
+    new_secret = token(replace(act, at=now().at)).secret
     with pytest.raises(InvalidTokenError):
         authenticate(stolen)
     assert db.read(tokens.has_compromised_tokens, now())
@@ -102,7 +102,7 @@ def test_account_recovery_permanently_revokes_earlier_tokens(database, kind):
     )
     with pytest.raises(InvalidTokenError):
         authenticate(stolen)
-    assert authenticate(new)
+    assert authenticate(new_secret)
     assert authenticate(unrelated)
 
 
@@ -241,9 +241,9 @@ def test_token_secrets_are_absent_from_database_and_log(portal, caplog):
             for table in db.Base.metadata.tables.values()
             for row in connection.execute(table.select())
         ]
-    everything = repr(rows) + caplog.text
-    assert created.id in everything
-    assert not any(secret.removeprefix(tokens.TOKEN_PREFIX) in everything for secret in secrets)
+    stored_text = repr(rows) + caplog.text
+    assert created.id in stored_text
+    assert not any(secret.removeprefix(tokens.TOKEN_PREFIX) in stored_text for secret in secrets)
 
 
 @pytest.mark.integration
@@ -252,13 +252,13 @@ def test_downgrade_and_upgrade_does_not_widen_token_scopes(tmp_path):
     db.set_database(database)
     try:
         db.run_migrations(database)
-        reading = {Scope.campaigns_read, Scope.members_read}
-        as_before, narrow = token(scopes=reading), token(scopes=[Scope.log_read])
+        read_scopes = {Scope.campaigns_read, Scope.members_read}
+        read_token, log_token = token(scopes=read_scopes), token(scopes=[Scope.log_read])
         db.run_migrations(database, "0036", down=True)
         db.run_migrations(database)
-        assert authenticate(as_before.secret).scopes == reading
+        assert authenticate(read_token.secret).scopes == read_scopes
         with pytest.raises(InvalidTokenError):
-            authenticate(narrow.secret)
+            authenticate(log_token.secret)
     finally:
         db.set_database(None)
         database.dispose()

@@ -58,10 +58,10 @@ def test_get_operations_succeed_paginate_consistently_and_404_on_unknown_id(api)
 def test_log_cursor_returns_every_entry_without_gaps(api):
     positions = [entry["position"] for entry in fetch_all_pages(api, "/api/v1/log/entries", 70)]
     assert positions == list(range(*query_column("SELECT size FROM log_head")))
-    following = f"/api/v1/log/entries?cursor={positions[-1]}"
-    assert api.get(following).json == {"items": [], "next_cursor": None}
+    next_page = f"/api/v1/log/entries?cursor={positions[-1]}"
+    assert api.get(next_page).json == {"items": [], "next_cursor": None}
     api.post(MEMBERS, json=MEMBER)
-    assert [entry["kind"] for entry in api.get(following).json["items"]] == [
+    assert [entry["kind"] for entry in api.get(next_page).json["items"]] == [
         "members:member:entered",
         "api:token:used",
     ]
@@ -79,15 +79,15 @@ def test_every_edit_requires_the_current_etag(api):
         path = "/api/v1" + operation.path.format(
             **{part: values[-1] for part, values in list_path_values().items()}
         )
-        tag, request = (
+        etag, request = (
             api.get(path).headers["ETag"],
             {"method": operation.method, "json": bodies[operation.name]},
         )
-        assert api.get(path, headers={"If-None-Match": tag}).status_code == 304
+        assert api.get(path, headers={"If-None-Match": etag}).status_code == 304
         assert api.open(path, **request).status_code == 428
-        first, second = (api.open(path, headers={"If-Match": tag}, **request) for _ in range(2))
+        first, second = (api.open(path, headers={"If-Match": etag}, **request) for _ in range(2))
         assert (first.status_code, second.status_code) == (200, 412), operation.name
-        assert api.get(path).headers["ETag"] == first.headers["ETag"] != tag
+        assert api.get(path).headers["ETag"] == first.headers["ETag"] != etag
 
 
 def send_concurrently(monkeypatch, owner, name: str, send) -> list:
@@ -164,14 +164,14 @@ def test_idempotency_key_is_bound_to_token_and_request_for_one_day(portal, api):
 
 
 def test_validation_errors_name_the_field_in_the_callers_language(api):
-    vote = operation_path(OPERATIONS["open_round"])
+    rounds_path = operation_path(OPERATIONS["open_round"])
     for path, body, status, where in (
         (MEMBERS, MEMBER | {"wieght": 2}, 400, "wieght"),
         (MEMBERS, MEMBER | {"weight": "2"}, 400, "weight"),
         (MEMBERS, MEMBER | {"corporate_number": "1"}, 422, "corporate_number"),
         (CAMPAIGNS, CAMPAIGN | {"title": {"en": "a\0"}}, 422, "title.en"),
-        (vote, {"rule": "1", "deadline": "2030-01-01T00:00:00"}, 400, "deadline"),
-        (vote, {"rule": "1", "deadline": "0001-01-01T00:00:00+09:00"}, 422, "deadline"),
+        (rounds_path, {"rule": "1", "deadline": "2030-01-01T00:00:00"}, 400, "deadline"),
+        (rounds_path, {"rule": "1", "deadline": "0001-01-01T00:00:00+09:00"}, 422, "deadline"),
         ("/api/v1/registry/difference", {"file": {"name": "a", "content": "連"}}, 422, "content"),
     ):
         response = api.post(path, json=body, headers={"Accept-Language": "ja"})
@@ -183,7 +183,7 @@ def test_validation_errors_name_the_field_in_the_callers_language(api):
 
 def test_opening_vote_on_outdated_revision_is_rejected(api):
     draft = api.post(operation_path(OPERATIONS["create_draft"]), json={"brief": brief()}).location
-    copy, rounds = api.get(f"{draft}/text").json, list_path_values()["round_id"]
+    copy, round_ids = api.get(f"{draft}/text").json, list_path_values()["round_id"]
     old = api.post(f"{draft}/revisions", json={"versions": copy["versions"], "note": "One."}).location
     texts = {"en": copy["texts"]["en"].replace("Yet in", "Yet, in")}
     copy = api.put(f"{draft}/text", json={"texts": texts}, headers={"If-Match": "*"}).json
@@ -192,7 +192,7 @@ def test_opening_vote_on_outdated_revision_is_rejected(api):
         f"{old}/rounds", json={"rule": "1", "deadline": (now().at + timedelta(days=3)).isoformat()}
     )
     assert "only open a vote on the latest revision" in response.json["title"]
-    assert list_path_values()["round_id"] == rounds
+    assert list_path_values()["round_id"] == round_ids
 
 
 def test_invitation_can_be_resent_and_deleted(api):
@@ -204,8 +204,8 @@ def test_invitation_can_be_resent_and_deleted(api):
 
 
 def test_api_can_cancel_vote_and_return_submission(api):
-    vote, body = f"/api/v1/rounds/{list_path_values()['round_id'][-1]}", {"reason": "A year is missing."}
-    assert api.post(f"{vote}/cancel", json=body).json["close_reason"] == body["reason"]
+    path, body = f"/api/v1/rounds/{list_path_values()['round_id'][-1]}", {"reason": "A year is missing."}
+    assert api.post(f"{path}/cancel", json=body).json["close_reason"] == body["reason"]
     assert api.post(operation_path(OPERATIONS["return_submission"]), json=body).json["state"] == "returned"
 
 

@@ -81,14 +81,15 @@ def receiver() -> Iterator[Receiver]:
 
 def accepts(secret: str, headers: dict[str, str], body: bytes, now: datetime) -> bool:
     """Verify as the specification requires: a timestamp within five minutes and one valid signature."""
-    sent = datetime.fromtimestamp(int(headers["webhook-timestamp"]), UTC)
-    if abs(now - sent) > timedelta(minutes=5):
+    sent_at = datetime.fromtimestamp(int(headers["webhook-timestamp"]), UTC)
+    if abs(now - sent_at) > timedelta(minutes=5):
         return False
     content = b".".join([headers["webhook-id"].encode(), headers["webhook-timestamp"].encode(), body])
     key = base64.b64decode(secret.removeprefix("whsec_"))
-    good = base64.b64encode(hmac.new(key, content, sha256).digest()).decode()
+    expected = base64.b64encode(hmac.new(key, content, sha256).digest()).decode()
     return any(
-        hmac.compare_digest(f"v1,{good}", signature) for signature in headers["webhook-signature"].split(" ")
+        hmac.compare_digest(f"v1,{expected}", signature)
+        for signature in headers["webhook-signature"].split(" ")
     )
 
 
@@ -102,12 +103,14 @@ def insert_person(session, act: Actor) -> None:
 
 
 def registered(url: str, *kinds: str) -> str:
+    """Register an endpoint for the log entry *kinds*, and return its signing secret."""
     admin = actor_with()
     db.run(insert_person, admin)
     return db.run(webhooks.register_endpoint, admin, url=url, kinds=kinds, secret_key=KEY, loopback=True)
 
 
 def write(session, act: Actor, *, kind: str = "letters:letter:issued") -> None:
+    """Append one log entry of *kind*."""
     log.append(session, act, kind, "abc", {"reference": "FCA-2026-0001", "名": "髙橋"})
 
 
@@ -240,14 +243,14 @@ def test_webhook_secret_is_not_stored_in_plain_text(database, receiver) -> None:
 
 
 def test_registering_webhook_requires_administrator_and_recent_step_up(database) -> None:
-    call = {"url": "https://hooks.example/x", "kinds": (), "secret_key": KEY}
+    kwargs = {"url": "https://hooks.example/x", "kinds": (), "secret_key": KEY}
     with pytest.raises(Forbidden):
-        db.run(webhooks.register_endpoint, actor_with(Role.case_manager), **call)
+        db.run(webhooks.register_endpoint, actor_with(Role.case_manager), **kwargs)
     with pytest.raises(StepUpRequiredError):
         db.run(
             webhooks.register_endpoint,
             actor_with(proof=StepUpProof(None, "", SYSTEM.at - timedelta(minutes=6))),
-            **call,
+            **kwargs,
         )
 
 
@@ -294,7 +297,7 @@ def test_webhook_is_retried_for_three_days_and_can_then_be_replayed(database, re
     assert len({(headers["webhook-id"], body) for headers, body in receiver.calls}) == 1
 
 
-# --- verification by independent receivers -------- ---------------------------------------------------
+# --- verification by independent receivers ------------------------------------------------------------
 
 
 def deliver_new_entry(receiver: Receiver, **ago: float) -> tuple[dict[str, str], bytes]:
@@ -339,10 +342,10 @@ def test_sample_receiver_accepts_once_and_rejects_altered_or_stale_calls(
 def test_rotated_secret_also_signs_for_one_day_unless_revoked_at_once(
     database, receiver, hours, at_once, old_is_valid
 ) -> None:
-    old, then = registered(receiver.url, "letters:"), system_actor(now().at - timedelta(hours=hours))
-    (endpoint,) = db.read(webhooks.list_endpoints, then)
+    old, act = registered(receiver.url, "letters:"), system_actor(now().at - timedelta(hours=hours))
+    (endpoint,) = db.read(webhooks.list_endpoints, act)
     new = db.run(
-        webhooks.rotate_endpoint_secret, then, endpoint_id=endpoint.id, secret_key=KEY, at_once=at_once
+        webhooks.rotate_endpoint_secret, act, endpoint_id=endpoint.id, secret_key=KEY, at_once=at_once
     )
     headers, body = deliver_new_entry(receiver)
     assert Webhook(new).verify(body, headers)

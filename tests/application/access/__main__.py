@@ -21,14 +21,14 @@ def main(prefixes: tuple[str, ...], *, write: bool) -> int:
         world(Path(folder)) as test_world,
         walk.roll_back_transactions(),
     ):
-        walked = [
+        rows = [
             walk.build_matrix_row(test_world, rule, method)
             for rule, method in walk.routes(test_world)
             if rule.endpoint.startswith(prefixes)
         ]
-    walked += [row for row in walk.read_matrix() if not row.endpoint.startswith(prefixes)]
+    rows += [row for row in walk.read_matrix() if not row.endpoint.startswith(prefixes)]
     expected = set(walk.TABLE.read_text("utf-8").splitlines()) if walk.TABLE.exists() else set()
-    text = walk.format_matrix(walked)
+    text = walk.format_matrix(rows)
     differing = [row for row in text.splitlines() if row not in expected]
     sys.stdout.write("".join(f"{row}\n" for row in differing))
     if write:

@@ -58,7 +58,7 @@ def _file(data: str = "text", name: str = "file.csv") -> tuple[io.BytesIO, str]:
     return io.BytesIO(data.encode()), name
 
 
-def _as_word(world: World) -> bytes:
+def _revision_docx(world: World) -> bytes:
     revision = _read(drafting.get_revision, revision_id=world.things["own"]["revision_id"])
     return writer.write_docx(
         revision.document, writer.DocxMetadata(1, revision.number, revision.published_at)
@@ -74,18 +74,18 @@ def _version(world: World) -> str:
     return str(_read(works.get_works_list, **_early_scope(world)).version)
 
 
-def _upload_digest(world: World) -> str:
+def _upload_id(world: World) -> str:
     return str(_read(works.get_upload_preview, **_early_scope(world)).upload.id)
 
 
-def _upload_in_vote(world: World) -> str:
+def _vote_upload_id(world: World) -> str:
     scope = {"campaign_id": _round(world).campaign_id, "member_id": world.things["own"]["member_id"]}
     return str(_read(works.get_upload_preview, **scope).upload.id)
 
 
-def _adapt(world: World) -> Body:
-    _view, now = _read(proposals.get_proposal_with_passage, proposal_id=world.things["own"]["proposal_id"])
-    return {"text": "Words of ours.", "instead_of": now}
+def _adapt_proposal(world: World) -> Body:
+    _view, text = _read(proposals.get_proposal_with_passage, proposal_id=world.things["own"]["proposal_id"])
+    return {"text": "Words of ours.", "instead_of": text}
 
 
 def _round(world: World, name: str = "round_id") -> signoffs.RoundView:
@@ -94,10 +94,10 @@ def _round(world: World, name: str = "round_id") -> signoffs.RoundView:
 
 
 def _extend(world: World) -> Body:
-    now = _round(world).deadline
-    later = (now + timedelta(minutes=5)).astimezone(ZoneInfo("Asia/Tokyo"))
+    deadline = _round(world).deadline
+    later = (deadline + timedelta(minutes=5)).astimezone(ZoneInfo("Asia/Tokyo"))
     return {
-        "deadline": later.strftime("%Y-%m-%dT%H:%M:%S"), "reason": "A holiday.", "shown": now.isoformat(),
+        "deadline": later.strftime("%Y-%m-%dT%H:%M:%S"), "reason": "A holiday.", "shown": deadline.isoformat(),
         "despite": later.astimezone(UTC).replace(microsecond=0).isoformat(),
     }  # fmt: skip
 
@@ -107,9 +107,9 @@ def _open_vote(world: World) -> Body:
     rule = {"kind": "count", "at_least": 1}
     deadline = datetime.fromisoformat(_SOON).replace(tzinfo=ZoneInfo("Asia/Tokyo"))
     letter_id, terms = world.things["own"]["letter_id"], signoffs.RoundTerms(deadline)
-    outlook = _read(signoffs.preview_round, letter_id=letter_id, rule=rule, terms=terms, include_invited=True)
+    preview = _read(signoffs.preview_round, letter_id=letter_id, rule=rule, terms=terms, include_invited=True)
     return {
-        **vars(outlook.seen), "rule.kind": "all", "rule.1.kind": "count", "rule.1.at_least": "1",
+        **vars(preview.seen), "rule.kind": "all", "rule.1.kind": "count", "rule.1.at_least": "1",
         "abstentions": "against", "reservations": "count", "deadline": _SOON, "visibility": "nothing",
         "officers_needed": "1", "open": "yes",
     }  # fmt: skip
@@ -121,17 +121,17 @@ def _sign(world: World, name: str = "round_id") -> Body:
         lambda session, _act: works.get_latest_submission(session, own["campaign_id"], own["member_id"]),
         system_actor(datetime.now().astimezone()),
     )
-    shown = {
+    digests = {
         "revision": round_.revision_digest, "submission": submission.digest if submission else "",
         "consents": round_.consent_digest, "frame": round_.frame_digest,
     }  # fmt: skip
     return {
-        **shown, "key": new_id(), "decision": "approve", "text": "y", "mandate": "y", "naming": "public",
+        **digests, "key": new_id(), "decision": "approve", "text": "y", "mandate": "y", "naming": "public",
         "listing": "public", "corrections": "y",
     }  # fmt: skip
 
 
-def _record(world: World) -> Body:
+def _record_answer(world: World) -> Body:
     return {
         **_sign(world, "heard_round_id"), "name": "Somebody", "office": "Director", "channel": "paper",
         "at": _now(), "files": _file("They approve.", "note.txt"),
@@ -146,7 +146,7 @@ def _confirm_offline_answer(world: World) -> Body:
     return {"shown": _offline_answer_digest(world)}
 
 
-def _lift(world: World) -> Body:
+def _lift_reservation(world: World) -> Body:
     current = db.read(
         lambda session, act: signoffs.current_signoffs(session, world.things["own"]["round_id"], act.at),
         system_actor(datetime.now().astimezone()),
@@ -166,7 +166,7 @@ def _correct(world: World) -> Body:
     return {"shown": round_.revision_digest, "reason": "A comma.", "text_en": texts["en"]}
 
 
-def _waiting_correction(world: World) -> Body:
+def _pending_correction(world: World) -> Body:
     correction = _read(corrections.get_pending_correction, round_id=world.things["own"]["corrected_round_id"])
     accepted = [finding.key for finding in correction.findings]
     return {
@@ -209,7 +209,7 @@ _CLAUSE = {
 }  # fmt: skip
 
 
-def _release(world: World) -> Body:
+def _release_clause(world: World) -> Body:
     history = _read(library.get_clause_history, clause_id=world.things["own"]["clause_id"])
     return {"do": "release", "shown": history.newest.clause.digest, "reason": "Read in full."}
 
@@ -274,7 +274,7 @@ def _brief_version(world: World) -> str:
     return str(_read(wizard.get_wizard_state, campaign_id=world.things["own"]["campaign_id"]).version)
 
 
-def _row(world: World) -> Body:
+def _work_row(world: World) -> Body:
     return {"version": _version(world), "title": "新しい作品", "kind": "tv", "consent": ""}
 
 
@@ -302,11 +302,11 @@ def _erase(world: World) -> Body:
     return {"shown": _read(erasure.preview_erasure, person_id=person_id).digest}
 
 
-def _periods(_world: World) -> Body:
-    shown = _read(members.find_association).digest
+def _retention_periods(_world: World) -> Body:
+    digest = _read(members.find_association).digest
     return {period.setting: str(period.days) for period in retention.CONFIGURABLE_RULES} | {
         "kept_mails": "400",
-        "shown": shown,
+        "shown": digest,
     }
 
 
@@ -355,14 +355,14 @@ BODIES: Mapping[str, BodySource] = {
     "desk.make_tables": {},
     "desk.merge": _merge,
     "desk.review_sign_on": {"request": "0" * 32, "reject": "yes"},
-    "desk.periods": _periods,
+    "desk.periods": _retention_periods,
     "drafting.ask_counsel": {},
     "drafting.brief_begin": lambda world: {"source": "jp", "version": _brief_version(world)},
     "drafting.brief_look": lambda world: {"version": _brief_version(world)},
     "drafting.brief_step": {"jurisdictions": "eu", "version": "1"},
     "drafting.decide_wording": {"clear": "1", "reason": "It is quoted."},
-    "drafting.decide_clause": _release,
-    "drafting.accept": {}, "drafting.adapt": _adapt, "drafting.decline": {"reason": "It says so above."},
+    "drafting.decide_clause": _release_clause,
+    "drafting.accept": {}, "drafting.adapt": _adapt_proposal, "drafting.decline": {"reason": "It says so above."},
     "drafting.answer": {"text": "It is the date of the release."}, "drafting.comment": {"text": "Which date?"},
     "drafting.propose": {"en-text": "Other words."},
     "drafting.moderate_comment": {"let": "yes"}, "drafting.moderate_proposal": {"let": "yes"},
@@ -378,7 +378,7 @@ BODIES: Mapping[str, BodySource] = {
     "drafting.publish": lambda world: {"note": "Clearer.", **_edit_text(world)},
     "drafting.read": {},
     "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},
-    "drafting.word": lambda world: {"file": (io.BytesIO(_as_word(world)), "letter.docx")},
+    "drafting.word": lambda world: {"file": (io.BytesIO(_revision_docx(world)), "letter.docx")},
     "errands.seen": {}, "errands.stop": {},
     "evidence.notice": lambda world: {"do": "google", world.things["own"]["exhibit_id"]: "2"},
     "evidence.several": lambda _world: {
@@ -449,7 +449,7 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.answer": {"answer": "It is named."},
     "signoffs.cancel": {"reason": "A mistake."},
     "signoffs.close": {},
-    "signoffs.confirm_correction": _waiting_correction,
+    "signoffs.confirm_correction": _pending_correction,
     "signoffs.correct": _correct,
     "signoffs.discard_edits": lambda world: {"shown": _round(world).revision_digest},
     "signoffs.edited": lambda world: {"shown": _round(world).revision_digest, "reason": "A comma."},
@@ -462,15 +462,15 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.link_renew": {},
     "signoffs.extend": _extend,
     "signoffs.confirm_heard": _confirm_offline_answer,
-    "signoffs.end_correction": _waiting_correction,
+    "signoffs.end_correction": _pending_correction,
     "signoffs.leave": {"reason": ""},
-    "signoffs.lift": _lift,
+    "signoffs.lift": _lift_reservation,
     "signoffs.object_to": lambda world: {"shown": _round(world, "corrected_round_id").revision_digest},
     "signoffs.remind": {"all": "yes"},
     "signoffs.open": _open_vote,
     "signoffs.refuse": {"refuse-reason": "The name is wrong."},
-    "signoffs.record": _record,
-    "signoffs.record_withdrawal": _record,
+    "signoffs.record": _record_answer,
+    "signoffs.record_withdrawal": _record_answer,
     "signoffs.void": {"reason": "The signer had no authority."},
     "signoffs.send_back": lambda world: {"back-reason": "It is another company.", "back-shown": _offline_answer_digest(world)},
     "signoffs.sign": _sign,
@@ -478,7 +478,7 @@ BODIES: Mapping[str, BodySource] = {
     "sending.sign_on": {}, "sending.sign_on_status": {}, "sending.sign_on_link": {"do": "close"},
     "signoffs.link_resume": {"do": "resend"},
     "signoffs.comment": {}, "signoffs.link": {"task": "view"}, "signoffs.link_code": {"task": "view"},
-    "signoffs.confirm_works": lambda world: {"shown": _upload_in_vote(world)},
+    "signoffs.confirm_works": lambda world: {"shown": _vote_upload_id(world)},
     "signoffs.delegate": {"name": "Colleague", "email": "colleague@company.example"},
     "signoffs.request_works": {"name": "Colleague", "email": "colleague@company.example"},
     "signoffs.upload_works": lambda _world: {"file": _file(_CSV, "works.csv")},
@@ -491,15 +491,15 @@ BODIES: Mapping[str, BodySource] = {
     },
     "works.accept": lambda world: {"submission": world.things["own"]["submission_id"]},
     "works.accept_several": lambda world: {"submission": world.things["own"]["submission_id"]},
-    "works.confirm": lambda world: {"do": "replace", "shown": _upload_digest(world)},
+    "works.confirm": lambda world: {"do": "replace", "shown": _upload_id(world)},
     "works.decide_double": lambda world: {"first": "1", "second": "3", "version": _version(world), "do": "two"},
     "works.delete_row": lambda world: {"version": _version(world)},
-    "works.edit_row": _row,
+    "works.edit_row": _work_row,
     "works.export": {}, "works.export_submission": {},
-    "works.look_for_doubles": {}, "works.mark": {}, "works.new_row": _row,
+    "works.look_for_doubles": {}, "works.mark": {}, "works.new_row": _work_row,
     "works.mend": lambda world: {**_invalid_rows_version(world), **_FIXED_ROW},
     "works.paste": {"table": "Title\tYear\nCloud Station\t2019"},
-    "works.read_again": lambda world: {"shown": _upload_digest(world), "head": "0"},
+    "works.read_again": lambda world: {"shown": _upload_id(world), "head": "0"},
     "works.remarks": {}, "works.take_out": _invalid_rows_version,
     "works.own_changes": {}, "works.submitted_changes": {},
     "works.remark": {"text": "The year?"},

@@ -77,24 +77,24 @@ def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.
         )
         result.of[act.member_id or ""] = {"submission_id": submission.id, "number": "1"}
     result.shared["claim_key"] = db.read(works.list_work_claims, staff, campaign_id=campaign.id)[0].key
-    _other_campaigns(result, staff, actors, brief)
-    _drafting(result, staff, campaign.id, brief)
-    _discussed(result, staff, actors)
-    _voting(result, staff, actors, campaign.id, brief)
-    _offline_answers(result, staff, actors, campaign.id, brief, installation)
-    now = [refresh_actor(actor) for actor in (staff, *actors)]
-    _corrected(result, now[0], now[1:], campaign.id, brief)
-    _carried(result, now[0], now[1:], campaign.id, brief)
-    issue = _issued(result, now[0], now[1:], campaign.id, brief, app)
-    _correspondence(result, now[0], now[1:], issue, installation)
-    _people(result, now[0], installation)
+    _add_other_campaigns(result, staff, actors, brief)
+    _add_draft(result, staff, campaign.id, brief)
+    _add_discussion(result, staff, actors)
+    _add_open_vote(result, staff, actors, campaign.id, brief)
+    _add_offline_answers(result, staff, actors, campaign.id, brief, installation)
+    refreshed = [refresh_actor(actor) for actor in (staff, *actors)]
+    _add_corrected_vote(result, refreshed[0], refreshed[1:], campaign.id, brief)
+    _add_carried_letters(result, refreshed[0], refreshed[1:], campaign.id, brief)
+    issue = _add_issued_letters(result, refreshed[0], refreshed[1:], campaign.id, brief, app)
+    _add_correspondence(result, refreshed[0], refreshed[1:], issue, installation)
+    _add_people(result, refreshed[0], installation)
     result.shared["exhibit_id"] = _first("exhibit", campaign_id=campaign.id)
     worker.drain(datetime.now(UTC))
     # Reserve this one last, so that the worker does not seal it.
-    now = [refresh_actor(actor) for actor in (staff, *actors)]
-    unsealed = _countersigned(now[0], now[1:], campaign.id, brief)
+    refreshed = [refresh_actor(actor) for actor in (staff, *actors)]
+    unsealed = _countersigned(refreshed[0], refreshed[1:], campaign.id, brief)
     result.shared["reserved_issue_id"] = db.run(
-        issuance.reserve_issue, now[0], letter_id=unsealed, house=installation
+        issuance.reserve_issue, refreshed[0], letter_id=unsealed, house=installation
     ).id
     with db.get_database().write.begin() as connection:  # Nor may a later run of the worker.
         key = issuance.get_seal_job_key(result.shared["reserved_issue_id"])
@@ -102,7 +102,7 @@ def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.
     return result
 
 
-def _other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor], brief: briefs.Brief) -> None:
+def _add_other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor], brief: briefs.Brief) -> None:
     """Add three campaigns: one with draft works lists, one with invalid rows, and one not yet joined."""
     ids = [actor.member_id or "" for actor in actors]
     result.shared["asked_campaign_id"] = scenario.set_up_campaign(staff, brief, ids, "gojuon").id
@@ -152,6 +152,7 @@ def refresh_actor(actor: Actor) -> Actor:
 
 
 def _first(table: str, **where: Any) -> str:
+    """Return the lowest ID among the matching rows of *table*."""
     columns = db.Base.metadata.tables[table].c
     with db.get_database().readers() as session:
         query = sa.select(columns.id).where(*(columns[key] == value for key, value in where.items()))
@@ -162,31 +163,31 @@ def _publish(staff: Actor, campaign_id: str, brief: briefs.Brief) -> drafting.Re
     return scenario.publish_draft(staff, campaign_id, brief, "First.")
 
 
-def _drafting(result: CampaignIds, staff: Actor, campaign_id: str, brief: briefs.Brief) -> None:
+def _add_draft(result: CampaignIds, staff: Actor, campaign_id: str, brief: briefs.Brief) -> None:
     """Add a letter with two revisions and no vote."""
     first = _publish(staff, campaign_id, brief)
-    _change(staff, first.letter_id, "Soon.")
+    _append_sentence(staff, first.letter_id, "Soon.")
     copy = db.read(working_copy.get_working_copy, staff, letter_id=first.letter_id)
     versions = {code: draft.version for code, draft in copy.items()}
     second = db.run(
         working_copy.publish_revision, staff, letter_id=first.letter_id, versions=versions, note="Second."
     )
-    _change(staff, first.letter_id, "Very soon.")
+    _append_sentence(staff, first.letter_id, "Very soon.")
     # A completed brief, for the next letter.
     answers = {"brief": brief.as_json(), "version": 0}
     db.run(wizard.reset_wizard, staff, campaign_id=campaign_id, **answers)
     subject = {"kind": holds.LETTER_KIND, "thing_id": first.letter_id, "campaign_id": campaign_id}
-    held = db.run(holds.hold_if_flagged, staff, **subject, text="None of us will license.", language="en")
-    assert held is not None
+    hold = db.run(holds.hold_if_flagged, staff, **subject, text="None of us will license.", language="en")
+    assert hold is not None
     result.shared |= {
         "letter_id": first.letter_id,
         "since": first.id,
         "revision_id": second.id,
-        "hold_id": held.id,
+        "hold_id": hold.id,
     }
 
 
-def _discussed(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
+def _add_discussion(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
     """Add comments and proposals by each member, both for staff only and for all participants."""
     campaign_id, revision_id = result.shared["campaign_id"], result.shared["revision_id"]
     db.run(
@@ -200,7 +201,7 @@ def _discussed(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
     place = (section.id, section.blocks[0].id)
     result.shared |= {"section_id": place[0], "block_id": place[1], "code": "en"}
     change = TextChange(ChangeKind.reword, place, 0, 0, "Now, ")
-    at = {"revision_id": revision_id, "language": "en"}
+    target = {"revision_id": revision_id, "language": "en"}
     for actor in actors:
         ids = result.of[actor.member_id or ""]
         for name, audience in (
@@ -208,31 +209,32 @@ def _discussed(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
             ("waiting_", visibility.Audience.participants),
         ):
             comment = db.run(
-                comments.add_comment, actor, **at, place=place, quote="", text="Why?", audience=audience
+                comments.add_comment, actor, **target, place=place, quote="", text="Why?", audience=audience
             )
             (proposal,) = db.run(
-                proposals.create_proposals, actor, **at, changes=[change], reason="", audience=audience
+                proposals.create_proposals, actor, **target, changes=[change], reason="", audience=audience
             )
             ids |= {f"{name}comment_id": comment.id, f"{name}proposal_id": proposal.id}
-        done = db.run(
+        resolved = db.run(
             comments.add_comment,
             actor,
-            **at,
+            **target,
             place=place,
             quote="",
             text="Fine.",
             audience=visibility.Audience.staff,
         )
-        db.run(comments.resolve_thread, staff, comment_id=done.id)
-        ids["resolved_comment_id"] = done.id
+        db.run(comments.resolve_thread, staff, comment_id=resolved.id)
+        ids["resolved_comment_id"] = resolved.id
 
 
-def _change(staff: Actor, letter_id: str, more: str) -> None:
+def _append_sentence(staff: Actor, letter_id: str, sentence: str) -> None:
     """Append a sentence to the longest paragraph in each language."""
     copy = db.read(working_copy.get_working_copy, staff, letter_id=letter_id)
     longest = {code: max(draft.text.splitlines(), key=len) for code, draft in copy.items()}
     texts = {
-        code: draft.text.replace(longest[code], f"{longest[code]} {more}", 1) for code, draft in copy.items()
+        code: draft.text.replace(longest[code], f"{longest[code]} {sentence}", 1)
+        for code, draft in copy.items()
     }
     versions = {code: draft.version for code, draft in copy.items()}
     db.run(working_copy.save_texts, staff, letter_id=letter_id, versions=versions, texts=texts)
@@ -243,7 +245,7 @@ def _open(staff: Actor, letter_id: str) -> signoffs.RoundView:
     return db.run(signoffs.open_round, staff, letter_id=letter_id, rule="1", deadline=deadline)
 
 
-def _sign(actor: Actor, round_id: str, decision: str, **more: Any) -> signoffs.ReceiptView:
+def _sign(actor: Actor, round_id: str, decision: str, **options: Any) -> signoffs.ReceiptView:
     ballot = db.read(signoffs.get_ballot, actor, round_id=round_id)
     db.run(read_confirmations.confirm_read, actor, revision_id=ballot.round.revision_id)
     return db.run(
@@ -254,11 +256,11 @@ def _sign(actor: Actor, round_id: str, decision: str, **more: Any) -> signoffs.R
         shown=scenario.get_displayed_digests(ballot, actor),
         key=new_id(),
         consents=CONSENTS,
-        **more,
+        **options,
     )
 
 
-def _voting(
+def _add_open_vote(
     result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
 ) -> None:
     """Add a letter with an open vote, which every member has approved with a reservation."""
@@ -273,8 +275,8 @@ def _voting(
             reservation={"section_id": section, "text": "Name the release."},
         )
         own = result.of[actor.member_id or ""]
-        signed = _first("signoff", round_id=round_.id, member_id=actor.member_id)
-        own |= {"signoff_id": signed, "reservation_id": _first("reservation", signoff_id=signed)}
+        signoff_id = _first("signoff", round_id=round_.id, member_id=actor.member_id)
+        own |= {"signoff_id": signoff_id, "reservation_id": _first("reservation", signoff_id=signoff_id)}
         data = WORKS.format(n=3).encode()
         db.run(
             works.save_upload,
@@ -309,7 +311,7 @@ def request_signature(staff: Actor, round_id: str, member_id: str) -> str:
     return str(mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2])
 
 
-def _offline_answers(
+def _add_offline_answers(
     result: CampaignIds,
     staff: Actor,
     actors: list[Actor],
@@ -324,31 +326,31 @@ def _offline_answers(
         if confirmed:
             result.shared["heard_round_id"] = round_.id
         for actor in actors:
-            now, ballot = refresh_actor(staff), db.read(signoffs.get_ballot, actor, round_id=round_.id)
-            entered = db.run(
+            recorder, ballot = refresh_actor(staff), db.read(signoffs.get_ballot, actor, round_id=round_.id)
+            answer = db.run(
                 offline.record_offline_answer,
-                now,
+                recorder,
                 round_id=round_.id,
                 member_id=actor.member_id or "",
                 decision="approve",
-                heard=OfflineAnswerSource("Somebody", "Director", By.telephone, now.at),
+                heard=OfflineAnswerSource("Somebody", "Director", By.telephone, recorder.at),
                 shown=scenario.get_displayed_digests(ballot, actor),
                 uploads=[members.EvidenceUpload("note.txt", b"They approve.")],
                 files=installation.files,
                 key=new_id(),
                 consents=CONSENTS,
             )
-            result.of[actor.member_id or ""][name] = entered.id
+            result.of[actor.member_id or ""][name] = answer.id
             if confirmed:
                 db.run(
                     offline.confirm_offline_answer,
                     refresh_actor(colleague),
-                    heard_id=entered.id,
-                    shown=entered.digest,
+                    heard_id=answer.id,
+                    shown=answer.digest,
                 )
 
 
-def _corrected(
+def _add_corrected_vote(
     result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
 ) -> None:
     """Add a vote with a correction that members may still object to, and another that is pending."""
@@ -360,13 +362,13 @@ def _corrected(
     for reason in ("A comma.", "Another comma."):
         view = db.read(signoffs.get_round, staff, round_id=round_.id)
         texts = corrected_texts(view, reason)
-        shown = {"round_id": view.id, "shown": view.revision_digest}
-        correction = db.run(corrections.propose_correction, colleague, **shown, texts=texts, reason=reason)
+        target = {"round_id": view.id, "shown": view.revision_digest}
+        correction = db.run(corrections.propose_correction, colleague, **target, texts=texts, reason=reason)
         if reason == "A comma.":
-            proven = replace(staff, at=datetime.now(UTC))
+            confirmer = replace(staff, at=datetime.now(UTC))
             db.run(
                 corrections.confirm_correction,
-                proven,
+                confirmer,
                 round_id=view.id,
                 correction_id=correction.id,
                 shown=correction.digest,
@@ -385,7 +387,9 @@ def corrected_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
     return {"en": texts["en"].replace(longest, longest.replace(" ", ", ", len(reason) // 8), 1)}
 
 
-def _decided(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief) -> signoffs.RoundView:
+def _approved_round(
+    staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
+) -> signoffs.RoundView:
     revision = _publish(staff, campaign_id, brief)
     round_ = _open(staff, revision.letter_id)
     for actor in actors:
@@ -393,22 +397,22 @@ def _decided(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.
     return db.run(signoffs.close_round, staff, round_id=round_.id)
 
 
-def _carried(
+def _add_carried_letters(
     result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
 ) -> None:
     """Add a letter that awaits countersignatures and one that awaits issue."""
-    result.shared["carried_round_id"] = _decided(staff, actors, campaign_id, brief).id
+    result.shared["carried_round_id"] = _approved_round(staff, actors, campaign_id, brief).id
     result.shared["countersigned_letter_id"] = _countersigned(staff, actors, campaign_id, brief)
 
 
 def _countersigned(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief) -> str:
-    round_ = _decided(staff, actors, campaign_id, brief)
+    round_ = _approved_round(staff, actors, campaign_id, brief)
     shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
     db.run(signoffs.countersign_letter, staff, round_id=round_.id, **shown)
     return round_.letter_id
 
 
-def _issued(
+def _add_issued_letters(
     result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief, app: Flask
 ) -> str:
     """Add a published letter and a sealed one that a member could still join. Return the first's ID."""
@@ -434,7 +438,7 @@ def _issued(
     return published.id
 
 
-def _correspondence(
+def _add_correspondence(
     result: CampaignIds, staff: Actor, actors: list[Actor], issue_id: str, installation: Any
 ) -> None:
     """Add deliveries in every state, a response, and an inquiry from each member."""
@@ -459,7 +463,7 @@ def _correspondence(
                 correspondence.confirm_delivery, staff, delivery_id=delivery.id, at=staff.at, proof=receipt
             )
     demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
-    answer = db.run(
+    response = db.run(
         correspondence.record_response,
         staff,
         issue_id=issue_id,
@@ -469,9 +473,9 @@ def _correspondence(
         assessed={demand.number: Assessment.refused for demand in demands},
         file=Attachment("answer.pdf", installation.files.put(b"answer")),
     )
-    result.shared["response_id"] = answer.id
+    result.shared["response_id"] = response.id
     for actor in actors:
-        raised = db.run(
+        inquiry = db.run(
             correspondence.raise_inquiry,
             actor,
             campaign_id=result.shared["campaign_id"],
@@ -479,11 +483,11 @@ def _correspondence(
             url=None,
             exhibits=[Attachment("clip.mp4", installation.files.put(b"clip"))],
         )
-        result.of[actor.member_id or ""]["inquiry_id"] = raised.id
+        result.of[actor.member_id or ""]["inquiry_id"] = inquiry.id
     db.run(mandates.set_mandate, actors[-1], campaign_id=result.shared["campaign_id"], given=True)
 
 
-def _people(result: CampaignIds, staff: Actor, installation: Any) -> None:
+def _add_people(result: CampaignIds, staff: Actor, installation: Any) -> None:
     """Add an invitation, a viewer's seat and an authority claim for each member."""
     for number, (member_id, own) in enumerate(result.of.items()):
         key = f"{number}-{result.shared['campaign_id'][-6:]}"
@@ -496,14 +500,14 @@ def _people(result: CampaignIds, staff: Actor, installation: Any) -> None:
             member_id=member_id,
             authority="",
         ).id
-        own["named_invitation_id"] = _redirected(staff, member_id, key)
-        own["seat_id"] = _seat_of(member_id, key)
-        own.update(_claim(staff, _seat_of(member_id, f"{key}-claimed"), installation))
+        own["named_invitation_id"] = _redirect_invitation(staff, member_id, key)
+        own["seat_id"] = _create_viewer(member_id, key)
+        own.update(_claim(staff, _create_viewer(member_id, f"{key}-claimed"), installation))
 
 
-def _redirected(staff: Actor, member_id: str, key: str) -> str:
+def _redirect_invitation(staff: Actor, member_id: str, key: str) -> str:
     """Create an invitation that its recipient has redirected to a colleague."""
-    sent = db.run(
+    invitation = db.run(
         members.invite_person,
         staff,
         email=f"away-{key}@company.example",
@@ -514,7 +518,7 @@ def _redirected(staff: Actor, member_id: str, key: str) -> str:
     )
     message = db.Base.metadata.tables["message"].c
     with db.get_database().readers() as session:
-        secret = session.scalar(sa.select(message.secret).where(message.recipient == sent.email))
+        secret = session.scalar(sa.select(message.secret).where(message.recipient == invitation.email))
     token = mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2]
     db.run(
         members.redirect_invitation,
@@ -523,7 +527,7 @@ def _redirected(staff: Actor, member_id: str, key: str) -> str:
         name="Colleague",
         email=f"colleague-{key}@company.example",
     )
-    return sent.id
+    return invitation.id
 
 
 def _claim(staff: Actor, seat_id: str, installation: Any) -> dict[str, str]:
@@ -551,7 +555,7 @@ def create_api_credentials(app: Flask, staff: Actor, member: Actor) -> dict[str,
     return {"token_id": token.id, "feed_token": feed.secret, "endpoint_id": _first("webhook_endpoint")}
 
 
-def _seat_of(member_id: str, key: str) -> str:
+def _create_viewer(member_id: str, key: str) -> str:
     """Create a user with a viewer's seat and return the seat's ID."""
     system = system_actor(datetime.now(UTC))
     person = db.run(

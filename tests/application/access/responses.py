@@ -189,7 +189,7 @@ def _find_dead_links(
     world: World, routes: Sequence[tuple[Rule, MatrixRow]], links: Mapping[tuple[str, str], str]
 ) -> list[str]:
     """Return a message for each link that leads to an error. A URL in the matrix is not requested again."""
-    known = {
+    statuses = {
         (persona, url): int(row.cells[persona]["own"])
         for rule, row in routes
         if row.method == "GET"
@@ -198,7 +198,7 @@ def _find_dead_links(
     }
     messages = []
     for (persona, target), page in links.items():
-        status = known.get((persona, target)) or sign_in(world, persona).get(target).status_code
+        status = statuses.get((persona, target)) or sign_in(world, persona).get(target).status_code
         if status >= 400:
             messages.append(f"{persona} on {page}: {target} returns {status}")
     return messages

@@ -1,4 +1,4 @@
-"""What a code session reaches on every route: a signer at Standard assurance who entered an emailed code."""
+"""Access to every route for a code session: a signer at Standard assurance who entered an emailed code."""
 
 from __future__ import annotations
 

@@ -75,7 +75,7 @@ def test_request_sample_has_every_permitted_role_and_each_kind_of_outsider(
         assert any(sample.get(member) == tuple(row.cells[member]) for member in members), row.key
 
 
-def test_every_post_body_is_accepted_for_some_persona(matrix: list[MatrixRow]) -> None:
+def test_every_post_body_is_accepted_for_some_persona_unless_exempt(matrix: list[MatrixRow]) -> None:
     """A rejection proves nothing about access if the same body is rejected for everyone."""
     posts = [row for row in matrix if row.method == "POST"]
     assert {row.endpoint for row in posts} == set(BODIES)

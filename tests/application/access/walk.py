@@ -159,7 +159,7 @@ def routes(world: World) -> list[tuple[Rule, str]]:
 
     API writes that need a token are left out: they take JSON, not forms, and tests/api covers them.
     """
-    by_token = {
+    api_writes = {
         f"v1.{name}"
         for name, operation in OPERATIONS.items()
         if operation.scope and operation.method != "GET"
@@ -168,7 +168,7 @@ def routes(world: World) -> list[tuple[Rule, str]]:
         (rule, method)
         for rule in sorted(world.app.url_map.iter_rules(), key=lambda rule: (rule.endpoint, rule.rule))
         for method in sorted((rule.methods or set()) - {"HEAD", "OPTIONS"})
-        if rule.endpoint not in by_token
+        if rule.endpoint not in api_writes
     ]
 
 

@@ -80,7 +80,7 @@ def world(folder: Path, url: str = "", assurance: Assurance = Assurance.strict) 
     """Build the world through the use cases, and make its database (SQLite, or *url*) the current one."""
     with open_app(folder, url) as state:
         db.run_migrations(state.database)
-        _fill(state, assurance)
+        _populate(state, assurance)
         _sign_in_personas(state)
         yield state
 
@@ -169,7 +169,7 @@ def _set_disabled(person_id: str, at: datetime | None) -> None:
 # --- Fixture data ---
 
 
-def _fill(test_world: World, assurance: Assurance) -> None:
+def _populate(test_world: World, assurance: Assurance) -> None:
     start = datetime.now(UTC) - timedelta(days=20)
     system = system_actor(start)
     db.run(
@@ -182,14 +182,14 @@ def _fill(test_world: World, assurance: Assurance) -> None:
     )
     if assurance is not Assurance.strict:
         configure(assurance=assurance.value)
-    pictures = {part: (inputs.EXAMPLE / f"{part}.png").read_bytes() for part in letterhead.SIZES}
+    images = {part: (inputs.EXAMPLE / f"{part}.png").read_bytes() for part in letterhead.SIZES}
     files = test_world.app.extensions["rensho-house"].files
-    db.run(letterhead.update_letterhead, system, given=pictures, removed=frozenset(), files=files)
+    db.run(letterhead.update_letterhead, system, given=images, removed=frozenset(), files=files)
     staff = scenario.actor_for_seat(_seat(system, None, "staff", sorted(STAFF_ROLES)), start)
     companies = {
         name: _company(staff, name, number) for number, name in enumerate(("own", "other", "elsewhere"), 1)
     }
-    logo = members.prepare_logo(pictures["logo"])
+    logo = members.prepare_logo(images["logo"])
     for member_id in companies.values():
         db.run(members.set_member_logo, staff, member_id=member_id, png=logo, files=files)
     actors = {
@@ -220,15 +220,15 @@ def _fill(test_world: World, assurance: Assurance) -> None:
         things = test_world.things[ownership]
         things["provider_id"] = _provider(things["member_id"], ownership)
         things["person_id"] = _person_of(things["seat_id"])
-        things["seatless_person_id"] = _seatless(system, ownership)
+        things["seatless_person_id"] = _create_seatless_user(system, ownership)
         things["mailed_token"] = "no-such-token"
     test_world.things["own"]["twin_id"] = _company(staff, "twin", 4)  # Is in no campaign.
-    fixed = {
-        **_files(test_world),
+    shared_ids = {
+        **_file_parameters(test_world),
         **campaign.create_api_credentials(test_world.app, campaign.refresh_actor(staff), actors["own"]),
     }
     for ownership in ("own", "other", "elsewhere"):
-        test_world.things[ownership] |= fixed
+        test_world.things[ownership] |= shared_ids
     test_world.things["own"]["token"], test_world.things["other"]["token"] = _tokens(test_world, first)
     test_world.things["none"] = {
         name: "4242" if value.isdigit() else "NONE-2000-0001" if name == "reference" else UNKNOWN_ID
@@ -237,7 +237,7 @@ def _fill(test_world: World, assurance: Assurance) -> None:
     test_world.things["none"] |= {
         name: value for name, value in test_world.things["own"].items() if name in campaign.CHOICE_PARAMETERS
     }
-    _personal(test_world)
+    _add_personal_objects(test_world)
 
 
 def _sign_on_request(round_id: str, logo: bytes) -> str:
@@ -253,7 +253,7 @@ def _sign_on_request(round_id: str, logo: bytes) -> str:
     return str(row["id"])
 
 
-def _files(test_world: World) -> dict[str, str]:
+def _file_parameters(test_world: World) -> dict[str, str]:
     """Return URL parameters for log files, static files and inbox messages."""
     outbox = test_world.app.extensions["rensho-settings"].outbox_dir
     return {
@@ -284,9 +284,9 @@ def _bounce_message() -> str:
 
 def _tokens(test_world: World, campaign_ids: campaign.CampaignIds) -> tuple[str, str]:
     """Return the tokens that were emailed in a campaign's two invitations."""
-    mailed = scenario._read_invitation_tokens(test_world.app.extensions["rensho-settings"].outbox_dir)
+    by_email = scenario._read_invitation_tokens(test_world.app.extensions["rensho-settings"].outbox_dir)
     key = campaign_ids.shared["campaign_id"][-6:]
-    first, second = (mailed[f"new-{number}-{key}@company.example"][-1] for number in range(2))
+    first, second = (by_email[f"new-{number}-{key}@company.example"][-1] for number in range(2))
     return first, second
 
 
@@ -301,7 +301,7 @@ def _company(staff: Actor, name: str, number: int) -> str:
     return db.run(members.create_member, staff, row=row).id
 
 
-def _seatless(system: Actor, name: str) -> str:
+def _create_seatless_user(system: Actor, name: str) -> str:
     """Create a user who has no seat and can therefore be erased."""
     return db.run(
         identity.create_person, system, email=f"gone@{name}.example", name=f"Gone {name}", language="en"
@@ -348,7 +348,7 @@ def _people(test_world: World, system: Actor, own: str) -> None:
             scenario.add_signature(officer, installation, {"signature": "signature.png"})
 
 
-def _personal(test_world: World) -> None:
+def _add_personal_objects(test_world: World) -> None:
     """Create each user's personal objects: a session, a passkey, an SSO link and background tasks."""
     for name, persona in test_world.personas.items():
         test_world.personal[name] = dict.fromkeys(PERSONAL, UNKNOWN_ID)
@@ -360,8 +360,8 @@ def _personal(test_world: World) -> None:
                 **campaign.create_tasks(test_world.app, persona.person_id, _member_of(persona.seat_id)),
             }
     unknown_ids = dict.fromkeys(PERSONAL, UNKNOWN_ID)
-    for things in test_world.things.values():
-        things.update(unknown_ids)
+    for ids in test_world.things.values():
+        ids.update(unknown_ids)
 
 
 def _provider(member_id: str, name: str) -> str:
@@ -381,6 +381,7 @@ def _provider(member_id: str, name: str) -> str:
 
 
 def _link(provider_id: str, person_id: str) -> str:
+    """Link a user to an identity provider, and return the link's ID."""
     with db.transaction() as session:
         row = insert(
             session,
