@@ -66,11 +66,11 @@ class Size:
     def of(self, number: int) -> int:
         """Return the number of works of the member with this index. The large members come last."""
         large = min(PUBLISHERS, self.members // 2)
-        each = self.works * 9 // 10 // large
+        per_large = self.works * 9 // 10 // large
         if number >= self.members - large:
-            return each
-        even, rest = divmod(self.works - large * each, self.members - large)
-        return even + (number < rest)
+            return per_large
+        per_small, remainder = divmod(self.works - large * per_large, self.members - large)
+        return per_small + (number < remainder)
 
     def listed(self, number: int) -> str:
         """Return a member's works list as CSV. One work in a thousand is also in an adjacent member's."""
@@ -106,14 +106,14 @@ class Association:
 @contextmanager
 def open_installation(folder: Path, size: Size) -> Iterator[tuple[Flask, Association]]:
     """Open the installation, creating it if necessary. The largest takes minutes to create."""
-    saved = Path(settings(folder, size)["RENSHO_DATA"], "association.pickle")
-    saved.parent.mkdir(exist_ok=True)
+    cache_file = Path(settings(folder, size)["RENSHO_DATA"], "association.pickle")
+    cache_file.parent.mkdir(exist_ok=True)
     with open_portal(settings(folder, size)) as app:
         db.run_migrations(db.get_database())
-        if not saved.exists():
-            saved.write_bytes(pickle.dumps(_build_association(app.extensions["rensho-house"], size)))
+        if not cache_file.exists():
+            cache_file.write_bytes(pickle.dumps(_build_association(app.extensions["rensho-house"], size)))
         refresh_claim_counts(system_actor(datetime.now(UTC)))  # As the worker does within 30 seconds.
-        yield app, pickle.loads(saved.read_bytes())
+        yield app, pickle.loads(cache_file.read_bytes())
 
 
 def _build_association(installation: Installation, size: Size) -> Association:

@@ -44,24 +44,26 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
 def _measure_short_letter(folder: Path, *, trial: bool) -> Row:
     times = 1 if trial else 15
     letters = [prepare_letter(folder, 0, number) for number in range(times + 1)]
-    own = map(call, [letters_subprocess.ours(letter) for letter in letters])
-    other = map(call, [letters_subprocess.typst(letter) for letter in letters])
-    ours, typst = time_interleaved(lambda: next(own), lambda: next(other), times=times, warm=not trial)
+    our_runs = map(call, [letters_subprocess.ours(letter) for letter in letters])
+    typst_runs = map(call, [letters_subprocess.typst(letter) for letter in letters])
+    ours, typst = time_interleaved(
+        lambda: next(our_runs), lambda: next(typst_runs), times=times, warm=not trial
+    )
     for engine in ("ours", "typst"):
         _run_in_subprocess(engine, letters[0])
-    _check(letters[0], 0)
+    _check_pdfs(letters[0], 0)
     return Row(Goal.short_letter, ours, 1, "typst", typst)
 
 
 def _measure_long_letter(folder: Path, *, trial: bool) -> Row:
     count, times = (4, 1) if trial else (10_000, 3)
-    before = [] if trial else [prepare_letter(folder, 36, 1)]  # Warm-up that loads the fonts.
+    warm_up = [] if trial else [prepare_letter(folder, 36, 1)]  # Warm-up that loads the fonts.
     letter = prepare_letter(folder, count)
     pairs = [
-        [_run_in_subprocess(engine, *before, letter) for engine in ("ours", "typst")] for _ in range(times)
+        [_run_in_subprocess(engine, *warm_up, letter) for engine in ("ours", "typst")] for _ in range(times)
     ]
     ours, typst = map(Attempts, zip(*pairs, strict=True))
-    _check(letter, count)
+    _check_pdfs(letter, count)
     return Row(Goal.long_letter, ours, 0.08, "typst", typst)
 
 
@@ -71,7 +73,7 @@ def _run_in_subprocess(engine: str, *letters: Path) -> float:
     return float(subprocess.check_output(command, cwd=ROOT))
 
 
-def _streams(letter: Path) -> list[bytes]:
+def _page_streams(letter: Path) -> list[bytes]:
     pages = PdfFileReader(io.BytesIO((letter / "ours.pdf").read_bytes())).root["/Pages"]["/Kids"]
     return [page.get_object()["/Contents"].data for page in pages]
 
@@ -80,14 +82,14 @@ def pages_in(pdf: bytes) -> int:
     return int(PdfFileReader(io.BytesIO(pdf)).root["/Pages"]["/Count"])
 
 
-def _check(letter: Path, count: int) -> None:
+def _check_pdfs(letter: Path, count: int) -> None:
     """Assert that our PDF has a year for every work, and that typst's has about as many pages."""
-    streams = _streams(letter)
+    streams = _page_streams(letter)
     assert (
         sum(stream.count(b"0 0 0 rg BT 1 0 0 1 491.39 ") for stream in streams) == count
     )  # The year column.
-    other = pages_in((letter / "typst.pdf").read_bytes())
-    assert abs(other - len(streams)) <= 1 + len(streams) / 10, (other, len(streams))
+    typst_pages = pages_in((letter / "typst.pdf").read_bytes())
+    assert abs(typst_pages - len(streams)) <= 1 + len(streams) / 10, (typst_pages, len(streams))
 
 
 # --- Example letters ---
@@ -99,7 +101,7 @@ def example(count: int, number: int = 0) -> tuple[dict[str, Any], bytes]:
     Each *number* gives a different reference and paragraphs, as real letters have. Otherwise typst would
     serve the document from its cache.
     """
-    schedule = make_schedule_csv([_work(n, MEMBERS[n * len(MEMBERS) // count]) for n in range(count)])
+    schedule = make_schedule_csv([_make_work(n, MEMBERS[n * len(MEMBERS) // count]) for n in range(count)])
     record = make_projection(members=MEMBERS, schedule=schedule)
     record["schedule"] |= {"works": count, "rows": count}
     record["layout"] = LAYOUT
@@ -111,21 +113,21 @@ def example(count: int, number: int = 0) -> tuple[dict[str, Any], bytes]:
     return record, schedule
 
 
-def _work(n: int, owner: tuple[str, str, str]) -> list[str]:
+def _make_work(n: int, owner: tuple[str, str, str]) -> list[str]:
     """Return a work with a unique title. Every tenth needs two lines, whatever the total."""
     japanese, english, _ = owner
     title = f"硝子の港 第{n:05}話 〜{japanese[-2:]}の灯〜"
-    other = f"Harbour of Glass {n:05}: {'' if n % 10 else 'The Seven Last Lanterns of '}{english.split()[0]}"
+    name = f"Harbour of Glass {n:05}: {'' if n % 10 else 'The Seven Last Lanterns of '}{english.split()[0]}"
     kind = ("tv", "film", "game")[n % 3]
-    return [str(n + 1), english, japanese, title, title, other, kind, str(1990 + n % 37), ""]
+    return [str(n + 1), english, japanese, title, title, name, kind, str(1990 + n % 37), ""]
 
 
 def copy_typst_assets(folder: Path) -> None:
     """Copy the typst source and the portal's unpacked fonts to *folder*."""
     shutil.copy(Path(__file__).with_suffix(".typ"), folder)
     (folder / "fonts").mkdir()
-    for packed in (*FONTS_DIR.glob("Source*.gz"), *FONTS_DIR.glob("*JP-*.gz")):
-        (folder / "fonts" / packed.stem).write_bytes(gzip.decompress(packed.read_bytes()))
+    for archive in (*FONTS_DIR.glob("Source*.gz"), *FONTS_DIR.glob("*JP-*.gz")):
+        (folder / "fonts" / archive.stem).write_bytes(gzip.decompress(archive.read_bytes()))
 
 
 def prepare_letter(root: Path, count: int, number: int = 0) -> Path:
@@ -161,10 +163,10 @@ def _block_as_json(block: Any, letter: LayoutContext) -> dict[str, Any]:
         return {"kind": "page"}
     data = {"before": block.before, "after": block.after, "keep": block.keep}
     if not isinstance(block, TextBlock | tables.TableBlock):
-        sheet = _RecordingCanvas(pdf_letter._build_metadata(letter))
+        canvas = _RecordingCanvas(pdf_letter._build_metadata(letter))
         heights = block.measure(letter.frame.width)
-        block.draw(sheet, 0, 0, 0, len(heights))
-        return data | {"kind": "placed", "height": sum(heights), "lines": sheet.lines}
+        block.draw(canvas, 0, 0, 0, len(heights))
+        return data | {"kind": "placed", "height": sum(heights), "lines": canvas.lines}
     look = block if isinstance(block, TextBlock) else block.look
     data |= {"style": look.style.style, "language": look.style.language}
     data |= {"size": look.size, "leading": look.leading}
@@ -194,6 +196,6 @@ class _RecordingCanvas(PdfCanvas):
 
     def text(self, x, y, runs, size, **_):
         text = "".join(glyph.text for run in runs for glyph in run.glyphs)
-        face = runs[0].face.name if runs else ""
-        style = "sans" if "Sans" in face else "serif-bold" if "Bold" in face else "serif"
+        font = runs[0].face.name if runs else ""
+        style = "sans" if "Sans" in font else "serif-bold" if "Bold" in font else "serif"
         self.lines += ({"x": x, "y": y, "text": text, "size": size, "style": style},)

@@ -19,6 +19,7 @@ The portal tags a long schedule per page. Typst could only tag it per cell, whic
 
 
 def ours(folder: Path) -> Callable[[], bytes]:
+    """Return a function that renders the letter in *folder* with the portal's typesetter."""
     from portal.letters.pdf.letter import render_letter_pdf
 
     record = json.loads((folder / "record.json").read_bytes())
@@ -43,9 +44,9 @@ def _compiler(root: Path):
 
 def main(engine: str, *folders: str) -> None:
     for folder in map(Path, folders):
-        work = {"ours": ours, "typst": typst}[engine](folder)
+        render = {"ours": ours, "typst": typst}[engine](folder)
         started = time.perf_counter()
-        pdf = work()
+        pdf = render()
         elapsed = time.perf_counter() - started
         (folder / f"{engine}.pdf").write_bytes(pdf)
     print(elapsed)

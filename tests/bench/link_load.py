@@ -57,7 +57,7 @@ def _get_address(number: int) -> str:
 
 
 def _send_letter(coalition: Coalition, companies: int) -> dict[str, str]:
-    """Send a letter for signature, and return its round's ID by its own."""
+    """Send a letter for signature, and return a mapping from its ID to its round's ID."""
     staff, imported = acting(coalition.staff), import_text(LETTER, markdown=True)
     letter = db.run(sending.create_letter, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
     round_ = db.run(

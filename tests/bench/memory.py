@@ -19,11 +19,11 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     with tempfile.TemporaryDirectory(dir=folder) as name:
         data = Path(name, "data")
         data.mkdir()
-        with site("after the letter", data) as running:
-            loads = _crawl_site(running, ("en",) if trial else ("en", "ja"), 3 if trial else 1_000)
+        with site("after the letter", data) as portal:
+            loads = _crawl_site(portal, ("en",) if trial else ("en", "ja"), 3 if trial else 1_000)
             sizes = max(
                 _megabytes(worker)
-                for master in list_child_pids(running.pid)
+                for master in list_child_pids(portal.pid)
                 for worker in list_child_pids(master)
             )
     resident, private = sizes
@@ -31,12 +31,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     yield Row(Goal.memory, Attempts([resident], "MB"), None, note=note)
 
 
-def _crawl_site(running: Site, languages: tuple[str, ...], limit: int) -> int:
+def _crawl_site(portal: Site, languages: tuple[str, ...], limit: int) -> int:
     """Crawl up to *limit* kinds of page per visitor, through one worker. Return the number of loads."""
     loads = 0
-    with closing(http.client.HTTPConnection(urlsplit(running.url).netloc, timeout=60)) as connection:
-        for visitor, language in ((user, tag) for user in running.visitors.values() for tag in languages):
-            cookie = running.cookie(visitor, language) if visitor.person_id else ""
+    with closing(http.client.HTTPConnection(urlsplit(portal.url).netloc, timeout=60)) as connection:
+        for visitor, language in ((user, tag) for user in portal.visitors.values() for tag in languages):
+            cookie = portal.cookie(visitor, language) if visitor.person_id else ""
             queue, kinds = ["/"], {"/"}
             for path in queue:
                 connection.request(

@@ -100,8 +100,8 @@ def _open(stack: ExitStack, folder: Path, size: Size) -> Installation:
         return Installation(database, pages, {name: count.statements for name, count in counts.items()})
 
 
-def _time_loads(pages: Sequence[tuple[db.Database, Page]], rounds: int, each: int) -> list[Attempts]:
-    """Return each page's mean time per round. The pages take turns, and every load follows a commit."""
+def _time_loads(pages: Sequence[tuple[db.Database, Page]], rounds: int, repeats: int) -> list[Attempts]:
+    """Return each page's mean time per round. Pages are interleaved, and every load follows a commit."""
     for _, page in (*pages, *pages):
         page.seconds()
 
@@ -109,14 +109,14 @@ def _time_loads(pages: Sequence[tuple[db.Database, Page]], rounds: int, each: in
         commit_unrelated_write(database)
         return page.seconds()
 
-    means = [[fmean(time_load(*pair) for _ in range(each)) for pair in pages] for _ in range(rounds)]
+    means = [[fmean(time_load(*pair) for _ in range(repeats)) for pair in pages] for _ in range(rounds)]
     return list(map(Attempts, zip(*means, strict=True)))
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Result]:
     """Yield the worst page for each goal, then the table of all pages."""
-    small, large, rounds, each = (TRIAL, TRIAL, 1, 2) if trial else (SMALL, LARGEST, 7, 10)
-    measured = []
+    small, large, rounds, repeats = (TRIAL, TRIAL, 1, 2) if trial else (SMALL, LARGEST, 7, 10)
+    page_rows = []
     with ExitStack() as stack:
         many, few = _open(stack, folder, large), _open(stack, folder, small)
         minimal = stack.enter_context(served("tests.bench.baseline_app:create()", settings(folder, small)))
@@ -125,18 +125,18 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Result]:
                 (few.database, Page(minimal, "/")),
                 *((installation.database, installation.pages[name]) for installation in (few, many)),
             ]
-            baseline, ours, grown = _time_loads(pages, rounds, each)
+            baseline, ours, at_scale = _time_loads(pages, rounds, repeats)
             statements = max(few.statements[name], many.statements[name])
-            measured.append(
+            page_rows.append(
                 (
                     Row(Goal.statements, Attempts([statements], ""), 15, note=name),
-                    Row(Goal.growth, grown, 2, str(small), ours, note=name),
+                    Row(Goal.growth, at_scale, 2, str(small), ours, note=name),
                     Row(Goal.overhead, ours, 10, "Flask, Jinja and one query", baseline, note=name),
                 )
             )
-    for column in zip(*measured, strict=True):
+    for column in zip(*page_rows, strict=True):
         yield max(column, key=lambda row: row.result.middle)
-    yield "\n".join([PAGES_HEAD, *(_format_page(*page) for page in measured)])
+    yield "\n".join([PAGES_HEAD, *(_format_page(*page) for page in page_rows)])
 
 
 def _format_page(statements: Row, growth: Row, overhead: Row) -> str:

@@ -21,16 +21,16 @@ class QueryCounts:
 @contextmanager
 def count_queries() -> Iterator[QueryCounts]:
     """Count the queries in the block. Each SELECT runs twice to count its rows, so do not time it."""
-    counted = QueryCounts()
+    counts = QueryCounts()
 
     def record(_connection: Any, cursor: Any, statement: str, parameters: Any, *_: Any) -> None:
-        counted.statements += not statement.startswith("BEGIN")
+        counts.statements += not statement.startswith("BEGIN")
         if statement.startswith(("SELECT", "WITH")):
-            counted.rows += len(cursor.connection.execute(statement, parameters).fetchall())
+            counts.rows += len(cursor.connection.execute(statement, parameters).fetchall())
 
     sa.event.listen(sa.Engine, "before_cursor_execute", record)
     try:
-        yield counted
+        yield counts
     finally:
         sa.event.remove(sa.Engine, "before_cursor_execute", record)
 

@@ -49,9 +49,9 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         with database.write.begin() as connection:
             db.Base.metadata.create_all(connection)
         for count in (1,) if trial else WORKS:
-            record, schedule = _letter(count, installation)
+            record, schedule = _make_letter(count, installation)
             pdf = render_letter_pdf(record, schedule)
-            sealed = _sealed(pdf, installation)
+            sealed = _seal(pdf, installation)
             verify_signature(
                 sealed, find_signatures(sealed)[0], PinnedCertificate.parse(installation.sealer.pem())
             )
@@ -59,34 +59,34 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
             yield _measure_registered_letter(sealed, record, installation, trial=trial)
         files = [sealed + b"\n% one line more\n"]  # All of its pages are re-rendered before it is rejected.
         if not trial:
-            files += [deep(), _sealed(render_stub_pdf(*_letter(TOO_MANY, installation)), installation)]
+            files += [deep(), _seal(render_stub_pdf(*_make_letter(TOO_MANY, installation)), installation)]
         yield from _measure_hostile_uploads(files, app, installation)
     finally:
         db.set_database(None)
         database.dispose()
 
 
-def _letter(count: int, installation: Installation) -> tuple[dict[str, Any], bytes]:
+def _make_letter(count: int, installation: Installation) -> tuple[dict[str, Any], bytes]:
     record, schedule = example(count)
     record["seal"] |= installation.seal_facts()
     return record, schedule
 
 
-def _sealed(pdf: bytes, installation: Installation) -> bytes:
+def _seal(pdf: bytes, installation: Installation) -> bytes:
     return seal_pdf(pdf, installation.sealer, reason="Issued", at=datetime.now(UTC))
 
 
 def _measure_sealing(pdf: bytes, installation: Installation, *, trial: bool) -> Row:
-    own = installation.sealer.signer
-    signer = SimpleSigner(own.signing_cert, own.signing_key, own.cert_registry)
+    sealer = installation.sealer.signer
+    signer = SimpleSigner(sealer.signing_cert, sealer.signing_key, sealer.cert_registry)
     metadata = PdfSignatureMetadata(field_name="Seal", md_algorithm="sha256")
-    ours, plain = time_interleaved(
-        lambda: _sealed(pdf, installation),
+    ours, baseline = time_interleaved(
+        lambda: _seal(pdf, installation),
         lambda: sign_pdf(IncrementalPdfFileWriter(io.BytesIO(pdf)), metadata, signer),
         times=1 if trial else 5,
         warm=not trial,
     )
-    return Row(f"seal, {pages_in(pdf):,} pages", ours, 1.1, "pyHanko alone", plain)
+    return Row(f"seal, {pages_in(pdf):,} pages", ours, 1.1, "pyHanko alone", baseline)
 
 
 def _measure_registered_letter(
@@ -111,32 +111,32 @@ def _measure_registered_letter(
         assert verification.check_upload(path.read_bytes(), house=installation).genuine
 
     db.run(register, system_actor_now())
-    summing = partial(subprocess.check_output, ["sha256sum", path])
-    ours, summed = time_interleaved(verify, summing, times=1 if trial else 15)
-    return Row(f"verify a registered letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
+    checksum = partial(subprocess.check_output, ["sha256sum", path])
+    ours, baseline = time_interleaved(verify, checksum, times=1 if trial else 15)
+    return Row(f"verify a registered letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", baseline)
 
 
 def _measure_hostile_uploads(files: list[bytes], app: Flask, installation: Installation) -> Iterator[Row]:
     """Upload each file to ``/verify`` while another thread of the same process requests pages."""
-    reader = app.test_client()
+    client = app.test_client()
 
-    def page() -> None:
-        assert reader.get("/verify").status_code == 200
+    def load_page() -> None:
+        assert client.get("/verify").status_code == 200
 
     def upload(data: bytes) -> None:
         response = submit(app.test_client(), "/verify", file=(io.BytesIO(data), "letter.pdf"))
         assert "is not in the association’s register" in response.text
 
-    page()
-    waited, idle, busy = [], [], []
+    load_page()
+    upload_times, idle, busy = [], [], []
     with ThreadPoolExecutor(1) as uploader:
         for data in files:
-            idle.append(_median_page_time(page, until=uploader.submit(time.sleep, 0.5).done))
-            sent = uploader.submit(_timed, partial(upload, data))
-            busy.append(_median_page_time(page, until=sent.done))
-            waited.append(sent.result())
+            idle.append(_median_page_time(load_page, until=uploader.submit(time.sleep, 0.5).done))
+            future = uploader.submit(_timed, partial(upload, data))
+            busy.append(_median_page_time(load_page, until=future.done))
+            upload_times.append(future.result())
     work = "verify a hostile file, worst case"
-    yield Row(f"{work}, time", Attempts([max(waited)]), 10)
+    yield Row(f"{work}, time", Attempts([max(upload_times)]), 10)
     yield Row(f"{work}, memory", Attempts([max(_megabytes(data, installation) for data in files)], "MB"), 512)
     yield Row("page load while verifying a hostile file", Attempts(busy), 1.5, "idle", Attempts(idle))
 

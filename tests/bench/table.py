@@ -23,9 +23,9 @@ def format_rows(results: Sequence[Result]) -> dict[str, str]:
     }
     rows = [result for result in results if isinstance(result, Row)]
     for work in dict.fromkeys(str(row.work) for row in rows):
-        own = [row for row in rows if row.work == work]
-        cells = ["; ".join(filter(None, column)) for column in zip(*map(_format_cells, own), strict=True)]
-        result = "met" if all(row.is_met for row in own) else MISSED
+        group = [row for row in rows if row.work == work]
+        cells = ["; ".join(filter(None, column)) for column in zip(*map(_format_cells, group), strict=True)]
+        result = "met" if all(row.is_met for row in group) else MISSED
         lines[work] = format_line([work, *cells, result if cells[-1] else ""])
     return lines
 
@@ -88,10 +88,10 @@ def find_causes(page: str) -> dict[str, str]:
 
 def _describe_machine() -> str:
     cpuinfo = Path("/proc/cpuinfo")
-    named = re.search(r"model name\s*: (.*)", cpuinfo.read_text()) if cpuinfo.exists() else None
+    model = re.search(r"model name\s*: (.*)", cpuinfo.read_text()) if cpuinfo.exists() else None
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
     return (
-        f"Measured on {datetime.now(UTC):%Y-%m-%d}: {named[1] if named else platform.machine()}, "
+        f"Measured on {datetime.now(UTC):%Y-%m-%d}: {model[1] if model else platform.machine()}, "
         f"{os.cpu_count()} cores, {memory:.0f} GiB, {platform.system()}.\n"
         f"Python {platform.python_version()}, SQLite {sqlite3.sqlite_version}, "
         f"{', '.join(f'{name} {version(name)}' for name in PACKAGES)}."

@@ -22,7 +22,7 @@ STATEMENT_LIMITS = {
 }
 """The pages that miss the goal of 15 statements, and how many they run."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 1}
-"""The rows that may be read per member, of whom half have answered."""
+"""The rows that a page may read per member, when half of the members have answered."""
 
 
 def count_all_queries(app, association) -> dict[str, QueryCounts]:

@@ -30,9 +30,9 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         ("confirm", (measure.LIST,)),
         ("confirm and submit", (measure.LIST, measure.SUBMIT)),
     ):
-        ours = Attempts([sum(done[step] for step in steps) for _, done in measured.rounds])
+        ours = Attempts([sum(timings[step] for step in steps) for _, timings in measured.rounds])
         yield Row(f"import of {count:,} rows, XLSX: {name}", ours, 6, "reading with python-calamine", reading)
-    yield _matching(
+    yield _measure_matching(
         folder,
         TRIAL if trial else LARGEST,
         WorkColumns.from_rows(spreadsheet.read_works_file(data).rows),
@@ -40,23 +40,23 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     )
 
 
-def _matching(folder: Path, size: Size, own: WorkColumns, times: int) -> Row:
+def _measure_matching(folder: Path, size: Size, own: WorkColumns, times: int) -> Row:
     """Time a resubmission by the first member, in which one work in a hundred is also the last's."""
-    theirs = list(spreadsheet.read_works_file(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
-    works = WorkColumns.from_rows([*theirs, *list(own)[len(theirs) :]])
+    shared = list(spreadsheet.read_works_file(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
+    works = WorkColumns.from_rows([*shared, *list(own)[len(shared) :]])
     with open_installation(folder, size), db.get_database().sessions() as session:
         packed = [pack_match_keys(works)[0], *session.scalars(sa.select(SubmittedKeys.keys))]
         keys = unpack_match_keys(b"".join(packed)).tolist()
         query = sa.select(Submission.campaign_id, Submission.member_id).order_by(Submission.id).limit(1)
-        whose = session.execute(query).one()._asdict()
+        owner = session.execute(query).one()._asdict()
 
         def match() -> None:
-            new = Submission(
-                id=new_id(), number=2, digest="", count=len(works), submitted_at=datetime.now(UTC), **whose
+            submission = Submission(
+                id=new_id(), number=2, digest="", count=len(works), submitted_at=datetime.now(UTC), **owner
             )
-            session.add(new)
+            session.add(submission)
             session.flush()
-            assert store_match_keys(session, new, works) == len(theirs)
+            assert store_match_keys(session, submission, works) == len(shared)
             session.rollback()
 
         ours, sorting = time_interleaved(match, lambda: sorted(keys), times=times, warm=False)

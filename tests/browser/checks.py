@@ -28,12 +28,12 @@ def all_loads(walks: Mapping[str, WalkResult]) -> Iterator[PageLoad]:
 
 def violations(walks: Mapping[str, WalkResult], *, of: set[str] | None = None) -> list[Violation]:
     """Return the violations of the rules in *of*, or by default of the accessibility rules."""
-    ours = OVERFLOW_RULES | {"layout shift"}
+    layout_rules = OVERFLOW_RULES | {"layout shift"}
     return [
         violation
         for result in walks.values()
         for violation in result.violations
-        if (violation.rule in of if of is not None else violation.rule not in ours)
+        if (violation.rule in of if of is not None else violation.rule not in layout_rules)
     ]
 
 
@@ -66,19 +66,19 @@ class PageChecks:
             sep="\n",
         )
         assert heaviest[0].weight > 5_000, "nothing was weighed"
-        heavy = [
+        too_large = [
             f"{load.weight} bytes: {load.where} {load.bytes}"
             for load in heaviest
             if load.weight
             > MAX_BYTES + MAX_EDITOR_BYTES * any("/assets/editor-" in url for url in load.bytes)
         ]
-        assert heavy == []
-        many = [
+        assert too_large == []
+        too_many_requests = [
             f"{len(load.bytes)}: {load.where} {list(load.bytes)}"
             for load in heaviest
             if sum(not any(asset in url for asset in EDITOR_ASSETS) for url in load.bytes) > MAX_REQUESTS
         ]
-        assert many == []
+        assert too_many_requests == []
 
     def test_pages_log_nothing_to_browser_console(self, walks: Mapping[str, WalkResult]) -> None:
         assert {text: load.where for load in all_loads(walks) for text in load.console} == {}

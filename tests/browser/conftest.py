@@ -44,7 +44,7 @@ def walks(
     """Walk through the portal in the class's language and return the results by state. Takes minutes."""
     axe = (NPM_FOLDER / "axe-core" / "axe.min.js").read_text(encoding="utf-8") if has_npm_packages() else None
     results: dict[str, WalkResult] = {}
-    known: CheckedStructures = {}
+    checked: CheckedStructures = {}
     for state in STATES:
         folder: Path = tmp_path_factory.mktemp("walk")
         with site(state, folder) as portal:
@@ -55,5 +55,5 @@ def walks(
                     if "GET" in (rule.methods or ())
                 }
             )
-            results[state] = walk(browser, portal, request.cls.language, axe, known, play_scenes)
+            results[state] = walk(browser, portal, request.cls.language, axe, checked, play_scenes)
     return results

@@ -60,10 +60,10 @@ def axe(
     page.evaluate(_measures())
     if not page.evaluate("() => Boolean(window.axe)"):
         page.evaluate(source)
-    only = {"type": "rule", "values": list(rules)} if rules else {"type": "tag", "values": list(RULES)}
+    run_only = {"type": "rule", "values": list(rules)} if rules else {"type": "tag", "values": list(RULES)}
     return [
-        Violation(rule, selector, where, " ".join(why.split()))
-        for rule, selector, why in page.evaluate(_RUN, [only, sampled])
+        Violation(rule, selector, where, " ".join(reason.split()))
+        for rule, selector, reason in page.evaluate(_RUN, [run_only, sampled])
     ]
 
 
@@ -110,11 +110,11 @@ def format_violations(violations: list[Violation]) -> str:
 
 
 def _lines(groups: dict[tuple[str, str], list[Violation]]) -> Iterator[str]:
-    last = ""
+    last_rule = ""
     for (rule, selector), group in groups.items():
-        if rule != last:
-            yield f"\n{rule} ({sum(len(more) for (other, _), more in groups.items() if other == rule)} times)"
-            last = rule
+        if rule != last_rule:
+            yield f"\n{rule} ({sum(len(items) for (key, _), items in groups.items() if key == rule)} times)"
+            last_rule = rule
         locations = sorted({violation.where for violation in group})
         yield f"  {selector}\n      {group[0].why}"
         yield f"      on {len(locations)}: " + ", ".join(locations[:4]) + (" …" if len(locations) > 4 else "")
@@ -140,9 +140,9 @@ def check_overflow(page: Page, where: str, sizes: Iterable[str] = SIZES) -> list
     fold_menus(page)
     page.evaluate(_measures())
     for label in sizes:
-        width, text = SIZES[label]
+        width, font = SIZES[label]
         page.set_viewport_size({"width": width, "height": 900})
-        at, (over, clipped, overlaps) = f"{where} at {label}", page.evaluate(_FIND_OVERFLOW, text)
+        at, (over, clipped, overlaps) = f"{where} at {label}", page.evaluate(_FIND_OVERFLOW, font)
         if over is not None:
             violations.append(Violation("scrolls sideways", over.split(": ", 1)[1], at, over.split(": ")[0]))
         violations += [Violation("text is cut off", selector, at) for selector in clipped]

@@ -162,15 +162,15 @@ def test_page_load_listener_records_bytes_console_and_external_requests(
     page: Page, serve: Callable[[str], str]
 ) -> None:
     FILES["/heavy.js"] = ("text/javascript", b"console.warn('said');" + b" " * 150_000)
-    elsewhere = '<img alt="" src="http://localhost:9/picture.png">'
-    home = serve(modify_page("<h1>", f'<script src="/heavy.js"></script>{elsewhere}<h1>'))
-    listener = walk.Listener(page, home)
+    external = '<img alt="" src="http://localhost:9/picture.png">'
+    base_url = serve(modify_page("<h1>", f'<script src="/heavy.js"></script>{external}<h1>'))
+    listener = walk.Listener(page, base_url)
     listener.start("planted", "/")
-    page.goto(home)
+    page.goto(base_url)
     page.wait_for_timeout(100)
     load = listener.load
     assert load.weight > 150_000
-    assert {"/", "/heavy.js"} <= {url.removeprefix(home) for url in load.bytes}
+    assert {"/", "/heavy.js"} <= {url.removeprefix(base_url) for url in load.bytes}
     assert "warning: said" in load.console
     assert load.elsewhere == ["http://localhost:9/picture.png"]
     assert set(load.policies.values()) == {""}
@@ -266,7 +266,7 @@ def test_keyboard_check_requires_arrow_keys_in_toolbar(page: Page, on_key: str, 
     assert len(pages.check_keyboard_access(page, "here")) == unreached
 
 
-def test_target_size_check_ignores_cover_by_open_menu_but_not_small_targets(
+def test_target_size_check_reports_small_targets_but_not_those_under_an_open_menu(
     page: Page, axe_source: str
 ) -> None:
     def small_buttons(name: str) -> str:

@@ -27,8 +27,8 @@ def walks(browser, axe_source, tmp_path_factory) -> dict[str, WalkResult]:
             for name, pattern in PAGES:
                 with open_walker(
                     browser, portal, result, portal.visitors[name], language, axe_source
-                ) as visitor:
-                    visitor.visit(portal.path(pattern))
+                ) as walker:
+                    walker.visit(portal.path(pattern))
             assert result.statuses == {200}
     return walks
 

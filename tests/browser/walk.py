@@ -59,9 +59,7 @@ class PageLoad:
 
     @property
     def fonts(self) -> int:
-        return sum(
-            size for address, size in self.bytes.items() if re.search(r"\.(woff2?|ttf|otf)\b", address)
-        )
+        return sum(size for url, size in self.bytes.items() if re.search(r"\.(woff2?|ttf|otf)\b", url))
 
     @property
     def weight(self) -> int:
@@ -227,9 +225,9 @@ class Listener:
         self._addresses[event["requestId"]] = event["response"]["url"]
 
     def _finished(self, event: dict) -> None:
-        address = self._addresses.pop(event["requestId"], "")
-        if address.startswith(self.home) and event["encodedDataLength"]:
-            self.load.bytes[address] = self.load.bytes.get(address, 0) + int(event["encodedDataLength"])
+        url = self._addresses.pop(event["requestId"], "")
+        if url.startswith(self.home) and event["encodedDataLength"]:
+            self.load.bytes[url] = self.load.bytes.get(url, 0) + int(event["encodedDataLength"])
 
 
 _DIALOGS = "() => [...document.querySelectorAll('dialog')].map((one) => one.outerHTML)"
@@ -251,6 +249,7 @@ class Walker:
     listener: Listener
 
     def where(self, path: str) -> str:
+        """Return a label for messages: the path, visitor, language and state."""
         return f"{path} ({self.visitor.name}, {self.language}, {self.site.state})"
 
     def visit(self, path: str) -> None:
@@ -265,26 +264,26 @@ class Walker:
     def check_page(self, path: str) -> None:
         """Run all checks on the open page."""
         where = self.where(path)
-        seen, page = self.seen, self.page
+        result, page = self.seen, self.page
         page_language = page.locator("html").get_attribute("lang")
         assert page_language == self.language, f"{where}: the page is in {page_language}"
-        seen.violations += pages.check_layout_shifts(page, where)
-        seen.loads.append(self.listener.load)
+        result.violations += pages.check_layout_shifts(page, where)
+        result.loads.append(self.listener.load)
         self.listener.start("", "")  # Later requests belong to another page.
-        seen.pages.add((path, self.language))
+        result.pages.add((path, self.language))
         if endpoint := endpoint_of(self.site.app, page.url.removeprefix(self.site.url), "GET"):
-            seen.endpoints.add(endpoint)
+            result.endpoints.add(endpoint)
         pages.unfold(page)
         if self.axe is not None and self._has_unchecked_elements():
-            seen.violations += self._light_and_dark(where)
-            seen.violations += self._dialogs(where)
-        seen.violations += pages.check_overflow(page, where, _SIZES)
+            result.violations += self._light_and_dark(where)
+            result.violations += self._dialogs(where)
+        result.violations += pages.check_overflow(page, where, _SIZES)
         if (
             self.visitor.is_member
             and self.language == "en"
-            and has_new_structure(seen.keyboard_checked, endpoint, parse_structure(page.content()))
+            and has_new_structure(result.keyboard_checked, endpoint, parse_structure(page.content()))
         ):
-            seen.violations += pages.check_keyboard_access(page, where)
+            result.violations += pages.check_keyboard_access(page, where)
 
     def _has_unchecked_elements(self) -> bool:
         """Return True if the page has an element pair that axe has not checked, and always in the soak."""
@@ -376,15 +375,15 @@ def walk(
 
     *known* records what has been checked, possibly by earlier walks, and is updated.
     """
-    seen = WalkResult(site.state, axe_checked=known.setdefault("with axe", set()))
-    reached: ReachablePages = {}
+    result = WalkResult(site.state, axe_checked=known.setdefault("with axe", set()))
+    by_visitor: ReachablePages = {}
     for visitor in site.visitors.values():
-        with open_walker(browser, site, seen, visitor, language, axe) as visitor_walker:
+        with open_walker(browser, site, result, visitor, language, axe) as visitor_walker:
             reachable = visitor_walker.find_pages()
             for path, (endpoint, structure) in reachable.items():
                 if should_check_page(known, endpoint, structure) or path == "/":
                     visitor_walker.visit(path)
-        reached[visitor.name] = reachable
+        by_visitor[visitor.name] = reachable
     if has_scenes(language):
-        scenes(browser, site, language, seen, axe, reached)
-    return seen
+        scenes(browser, site, language, result, axe, by_visitor)
+    return result

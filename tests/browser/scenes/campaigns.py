@@ -98,10 +98,10 @@ def show_conflicting_claim(director: Director) -> None:
     act, campaign = director.actor_of("taku"), director.ids("campaign")[0]
     scope = {"campaign_id": campaign, "member_id": act.member_id}
     submissions = db.read(lambda session, _act: works.get_latest_submissions(session, campaign), act)
-    theirs = next(
+    other_submission = next(
         submission for member_id, submission in sorted(submissions.items()) if member_id != act.member_id
     )
-    rows = db.read(lambda session, _act: works.load_submission_rows(session, theirs.id), act)
+    rows = db.read(lambda session, _act: works.load_submission_rows(session, other_submission.id), act)
     version = db.read(works.get_works_list, act, **scope).version
     db.run(invalid_rows.delete_invalid_rows, act, **scope, number=None, shown=version)
     db.run(works.replace_rows, act, **scope, rows=rows[:1])
@@ -147,8 +147,8 @@ def _load_brief() -> briefs.Brief:
 
 def second_letter(director: Director) -> str:
     """Create a second letter with one revision and return its ID."""
-    campaign, facts = director.ids("campaign")[0], _load_brief()
-    return scenario.publish_draft(staff(Role.case_manager), campaign, facts, "Another letter.").letter_id
+    campaign, brief = director.ids("campaign")[0], _load_brief()
+    return scenario.publish_draft(staff(Role.case_manager), campaign, brief, "Another letter.").letter_id
 
 
 def _append_sentence(text: str) -> str:
@@ -186,7 +186,7 @@ def show_revision_changes(director: Director) -> None:
 def show_antitrust_hold(director: Director) -> None:
     """Show wording that is on hold for antitrust review."""
     campaign, letter = director.ids("campaign")[0], director.ids("letter")[0]
-    held = db.run(
+    hold = db.run(
         holds.hold_if_flagged,
         staff(Role.counsel),
         kind=holds.LETTER_KIND,
@@ -195,8 +195,8 @@ def show_antitrust_hold(director: Director) -> None:
         text="None of us will license its works to the Company.",
         language="en",
     )
-    assert held is not None
-    director.run_as("sakura", lambda walker: walker.visit(f"/wording/{held.id}"))
+    assert hold is not None
+    director.run_as("sakura", lambda walker: walker.visit(f"/wording/{hold.id}"))
 
 
 def show_reservation(director: Director) -> None:
@@ -293,9 +293,9 @@ def show_verification(director: Director) -> None:
     site = director.site
 
     def scene(walker: Walker) -> None:
-        published = walker.page.request.get(site.url + "/letters").text()
-        reference = re.search(r'href="(/letters/[A-Z0-9-]+)"', published)
-        assert reference, published
+        index_html = walker.page.request.get(site.url + "/letters").text()
+        reference = re.search(r'href="(/letters/[A-Z0-9-]+)"', index_html)
+        assert reference, index_html
         letter = walker.page.request.get(f"{site.url}{reference.group(1)}/letter.public.pdf").body()
         assert letter.startswith(b"%PDF"), letter[:80]
         for name, data in (("genuine", letter), ("altered", letter + b"\n"), ("no letter", b"none at all")):

@@ -76,6 +76,7 @@ FORMS_WITH_REQUIRED_FIELDS = """() => [...document.querySelectorAll("main form")
 
 
 def send(page: Page, number: int = 0, *, empty: bool = False) -> Callable[[], None]:
+    """Return a function that submits the form at index *number*, with cleared fields if *empty*."""
     return lambda: page.evaluate(_SEND, [number, empty])
 
 
@@ -102,4 +103,5 @@ def set_hidden_field(page: Page, name: str, value: str) -> None:
 
 
 def staff(role: Role) -> Actor:
+    """Return an actor for the demo's first staff user with *role*."""
     return demo_after_issue._staff(role)

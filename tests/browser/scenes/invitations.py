@@ -55,40 +55,40 @@ def newest_invitation(walker: Walker) -> str:
 
 def show_invitation_states(director: Director) -> None:
     """Show an invitation in each state to its recipient, to staff and to the company's manager."""
-    sent = {
+    ids = {
         state: _create_invitation(director, state)
         for state in ("bounced", "declined", "named", "late", "withdrawn")
     }
-    holder = system_actor(datetime.now(UTC))
+    system = system_actor(datetime.now(UTC))
     db.run(
         members.decline_invitation,
-        holder,
-        token=_reissue_token(director, sent["declined"]),
+        system,
+        token=_reissue_token(director, ids["declined"]),
         reason="担当外です。",
     )
     db.run(
         members.redirect_invitation,
-        holder,
-        token=_reissue_token(director, sent["named"]),
+        system,
+        token=_reissue_token(director, ids["named"]),
         name="川瀬 結",
         email="kawase@ginga-doga.example",
         reason="今月から川瀬が担当しています。",
     )
-    db.run(members.revoke_invitation, staff(Role.administrator), invitation_id=sent["withdrawn"])
-    _mark_bounced(director, sent["bounced"])
+    db.run(members.revoke_invitation, staff(Role.administrator), invitation_id=ids["withdrawn"])
+    _mark_bounced(director, ids["bounced"])
     with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
         (past,) = database.execute("SELECT min(sent_at) FROM invitation").fetchone()
-        database.execute("UPDATE invitation SET expires_at = ? WHERE id = ?", (past, sent["late"]))
-    director.run_as("sakura", lambda walker: _show_follow_up_pages(walker, sent))
+        database.execute("UPDATE invitation SET expires_at = ? WHERE id = ?", (past, ids["late"]))
+    director.run_as("sakura", lambda walker: _show_follow_up_pages(walker, ids))
     director.run_as(
-        "shota", lambda walker: [walker.visit(path) for path in ("/", f"/invitations/{sent['named']}")]
+        "shota", lambda walker: [walker.visit(path) for path in ("/", f"/invitations/{ids['named']}")]
     )
-    links = {state: _reissue_token(director, invitation_id) for state, invitation_id in sent.items()}
+    links = {state: _reissue_token(director, invitation_id) for state, invitation_id in ids.items()}
     director.run_as(
         "anonymous", lambda walker: [walker.visit(f"/invitation/{link}") for link in links.values()]
     )
     follow_up = db.run(
-        members.invite_referred_colleague, staff(Role.administrator), invitation_id=sent["named"]
+        members.invite_referred_colleague, staff(Role.administrator), invitation_id=ids["named"]
     )
     director.run_as("sakura", lambda walker: walker.visit(f"/invitations/{follow_up.id}"))
 
@@ -121,35 +121,35 @@ def _reissue_token(director: Director, invitation_id: str) -> str:
 
 def _mark_bounced(director: Director, invitation_id: str) -> None:
     """Wait for the worker to deliver the invitation, then mark it as bounced."""
-    sent = False
-    until = time.monotonic() + 15
-    while not sent:
-        assert time.monotonic() < until, "the worker did not deliver the invitation"
+    is_marked = False
+    deadline = time.monotonic() + 15
+    while not is_marked:
+        assert time.monotonic() < deadline, "the worker did not deliver the invitation"
         time.sleep(0.1)
         with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
-            changed = database.execute(
+            cursor = database.execute(
                 "UPDATE message SET state = 'bounced', last_error = '550 5.1.1 No such user' WHERE state = 'sent' AND key = ?",
                 (message_key(invitation_id, 1),),
             )
-            sent = changed.rowcount == 1
+            is_marked = cursor.rowcount == 1
 
 
-def _show_follow_up_pages(walker: Walker, sent: dict[str, str]) -> None:
+def _show_follow_up_pages(walker: Walker, ids: dict[str, str]) -> None:
     """Show the home page's to-do items, each invitation, and the form that corrects an email address."""
     walker.visit("/")
     for state in ("bounced", "declined", "named", "late"):
-        walker.visit(f"/invitations/{sent[state]}")
-    address = f"/invitations/{sent['bounced']}/address"
-    walker.visit(address)
+        walker.visit(f"/invitations/{ids[state]}")
+    path = f"/invitations/{ids['bounced']}/address"
+    walker.visit(path)
     walker.page.fill("#email", "no address")
-    check_navigation(walker, send(walker.page), f"{address} no address", status=422)
+    check_navigation(walker, send(walker.page), f"{path} no address", status=422)
 
 
 def show_existing_user_invitation(director: Director) -> None:
     """Show an invitation to an existing user: signed out, signed in, and signed in as someone else."""
     administrator = staff(Role.administrator)
     member = director.member_of("shota")
-    sent = db.run(
+    invitation = db.run(
         members.invite_person,
         administrator,
         email="taku@hoshizora.example",
@@ -157,7 +157,7 @@ def show_existing_user_invitation(director: Director) -> None:
         roles=[Role.viewer],
         member_id=member,
     )
-    link = f"/invitation/{_reissue_token(director, sent.id)}"
+    link = f"/invitation/{_reissue_token(director, invitation.id)}"
     for who in ("anonymous", "taku", "naoko"):
         director.run_as(who, lambda walker: walker.visit(link))
     db.run(

@@ -68,11 +68,11 @@ def show_second_factors(director: Director) -> None:
         check_navigation(walker, send(walker.page), "/sign-in/second wrong", status=422)
 
     def as_member(walker: Walker) -> None:
-        page = "/account/second-factor"
+        path = "/account/second-factor"
         walker.visit("/account")
-        walker.visit(page)
+        walker.visit(path)
         walker.page.fill("#new_code", "000000")
-        check_navigation(walker, send(walker.page, 1), f"{page} wrong", status=422)
+        check_navigation(walker, send(walker.page, 1), f"{path} wrong", status=422)
 
     def as_single_factor_session(walker: Walker) -> None:
         with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:

@@ -69,21 +69,21 @@ def _create_colleague(act: Actor) -> str:
 def correct_typo(round_id: str, meanwhile: Callable[[], object] = lambda: None) -> None:
     """Propose adding a comma, call *meanwhile*, and have a second staff user confirm the correction."""
     act = staff(Role.case_manager)
-    view = db.read(signoffs.get_round, act, round_id=round_id)
-    texts = db.read(lambda session, _act: drafts.load_revision_sources(session, view.revision_id), act)
+    round_ = db.read(signoffs.get_round, act, round_id=round_id)
+    texts = db.read(lambda session, _act: drafts.load_revision_sources(session, round_.revision_id), act)
     correction = db.run(
         corrections.propose_correction,
         act,
         round_id=round_id,
-        shown=view.revision_digest,
+        shown=round_.revision_digest,
         reason="A comma was missing.",
         texts={code: text.replace("Yet in response", "Yet, in response", 1) for code, text in texts.items()},
     )
     meanwhile()
-    second = replace(act, person_id=_create_colleague(act), person_name="霧島 光")
+    colleague = replace(act, person_id=_create_colleague(act), person_name="霧島 光")
     db.run(
         corrections.confirm_correction,
-        second,
+        colleague,
         round_id=round_id,
         correction_id=correction.id,
         shown=correction.digest,
