@@ -57,8 +57,8 @@ def assert_data_intact(app, baseline):
     for path, old in json.loads((baseline.snapshot / "api.json").read_bytes()).items():
         new = api.read_resource(path)
         if key := APPEND_ONLY.get(path):
-            known = {item[key] for item in old}
-            new = [item for item in new if item[key] in known]
+            known_ids = {item[key] for item in old}
+            new = [item for item in new if item[key] in known_ids]
         assert_unchanged(old, new, path, COMPUTED_FIELDS.get(path.rpartition("/")[2], frozenset()))
     for url, name in baseline.manifest["downloads"].items():
         assert staff.download_file(url) == (baseline.snapshot / "downloads" / name).read_bytes(), url
@@ -86,10 +86,10 @@ def test_oauth_client_calendar_and_member_account_work_after_upgrade(upgraded_ap
     assert ApiClient(upgraded_app, grant.get_json()["access_token"]).read_resource("/members")
     assert "BEGIN:VEVENT" in client.get(manifest["calendar"]).text
 
-    member = sign_in(upgraded_app, baseline, "chidori")
-    receipt = member.download_file(f"/signoffs/{manifest['signoffs']['recorded']}/receipt.json")
+    browser = sign_in(upgraded_app, baseline, "chidori")
+    receipt = browser.download_file(f"/signoffs/{manifest['signoffs']['recorded']}/receipt.json")
     assert receipt == (baseline.snapshot / "downloads" / "receipt.recorded.json").read_bytes()
-    works = member.open_page(f"/campaigns/{manifest['open_vote']['campaign']}/works")
+    works = browser.open_page(f"/campaigns/{manifest['open_vote']['campaign']}/works")
     assert manifest["unsubmitted_title"] in works.text
 
 
@@ -109,9 +109,9 @@ def test_pending_work_and_open_vote_are_completed_after_upgrade(upgraded_app, ba
     vote, password = manifest["open_vote"], manifest["password"]
     round_path, api = f"/rounds/{vote['round']}", ApiClient(app, manifest["token"])
 
-    member = sign_in(app, baseline, "brume", with_recovery_code=True)
+    signer = sign_in(app, baseline, "brume", with_recovery_code=True)
     consents = {"text": "y", "mandate": "y", "naming": "public", "listing": "public", "corrections": "y"}
-    member.open_page(f"{round_path}/sign").submit_form(decision="approve", password=password, **consents)
+    signer.open_page(f"{round_path}/sign").submit_form(decision="approve", password=password, **consents)
     assert api.send_request("POST", f"{round_path}/close").get_json()["state"] == "carried"
     sign_in(app, baseline, "officer").open_page(f"{round_path}/countersign").submit_form(password=password)
     staff = sign_in(app, baseline, "staff")

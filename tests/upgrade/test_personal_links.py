@@ -49,9 +49,9 @@ def test_baseline_has_the_schema_layouts_and_features_of_release_0_2(baseline):
         )
         assert requests.fetchall() == [(2,)]
     record = json.loads((baseline.snapshot / "downloads" / "record.public.json").read_bytes())
-    (named,) = record["signatories"]["named"]
+    (signatory,) = record["signatories"]["named"]
     assert (record["layout"], record["signatories"]["total"], record["schedule"]["rows"]) == (5, 2, 2)
-    assert named["logo"]
+    assert signatory["logo"]
     assert record["exhibits"][0]["picture"]
     pdf, proof, _ = read_receipt(baseline, "approve.en.pdf")
     assert pdf == layout_v2.render_pdf(proof, "en")

@@ -54,7 +54,7 @@ class Tab:
 
 @dataclass(frozen=True)
 class Step:
-    """One thing that happened. While everyone waits, only ``mails`` is set."""
+    """One request and its result, or a pause, which has only a description and ``mails``."""
 
     description: str
     mails: list[Mail]
@@ -126,8 +126,8 @@ class Actors:
             return goals.CIRCULATE
         if goal := self._choose_from_agenda():
             return goal
-        asked = {person.company for person in self.cast if _list_mails(person)} - {None, *OUTSIDERS}
-        is_answered = self._stage == "out for signature" and asked <= self._signed
+        contacted = {person.company for person in self.cast if _list_mails(person)} - {None, *OUTSIDERS}
+        is_answered = self._stage == "out for signature" and contacted <= self._signed
         weights: dict[Goal, float] = dict(goals.WEIGHTS["answered" if is_answered else self._stage])
         self._visits[self._stage] += 1
         weights[next(iter(weights))] *= 1 + self._visits[self._stage] / 15
@@ -147,11 +147,12 @@ class Actors:
             return items[0]
         if self.random.random() < _AGENDA_REPEAT_RATE:
             return self.random.choice(
-                [one for one in goals.SIGN_ON_AGENDA[self._stage] if one not in goals.DISRUPTIVE]
+                [goal for goal in goals.SIGN_ON_AGENDA[self._stage] if goal not in goals.DISRUPTIVE]
             )
         return None
 
     def _tick_off(self, items: list[Goal]) -> None:
+        """Remove the first goal from the agenda."""
         del items[:1]
         self._agenda_attempts = 0
 
@@ -173,6 +174,7 @@ class Actors:
         return self.random.choices(people, weights)[0] if people else None
 
     def _get_eagerness(self, person: Person, goal: Goal) -> float:
+        """Return the weight with which *person* is chosen to pursue *goal*."""
         if person.is_staff:
             return 1
         if person.has_lost(_list_mails(person)[-1]):
@@ -195,11 +197,11 @@ class Actors:
 
     def _visit(self, tab: Tab, link: Offer | None = None, *, is_old: bool = False) -> Iterator[Step]:
         """Pursue the tab's goal, from *link* or else from the page that it shows."""
-        taken: Counter[str] = Counter()
+        use_counts: Counter[str] = Counter()
         steps_left = _MAX_STEPS_PER_VISIT if tab.goal.labels else 5
         while steps_left > 0:
             goal = goals.SIGN_IN if tab.page and tab.page.is_interruption else tab.goal
-            offer = link or goals.choose_offer(self.random, tab.page, goal, taken)
+            offer = link or goals.choose_offer(self.random, tab.page, goal, use_counts)
             if offer is None:
                 return
             may_linger = goal is not goals.SIGN_IN and self._stage != "draft"
@@ -213,7 +215,7 @@ class Actors:
                 return
             if goal is tab.goal and goal.is_met_by(offer) and result.is_completion:
                 return
-            if offer.is_post and result.alerts and result.alerts == tab.page.alerts:  # Refused twice.
+            if offer.is_post and result.alerts and result.alerts == tab.page.alerts:  # Rejected twice.
                 return
             if result.is_download and tab.page is None:
                 return
@@ -223,9 +225,9 @@ class Actors:
                 and goal.is_offered_by(result)
                 and self.random.random() < _SECOND_TAB_RATE
             ):
-                twin = self._take(tab, goal, offer, "opens a second tab and ")
-                yield twin
-                self._tabs.append(_advance(twin))
+                second_step = self._take(tab, goal, offer, "opens a second tab and ")
+                yield second_step
+                self._tabs.append(_advance(second_step))
             if goal is not goals.SIGN_IN:
                 steps_left -= 1 if link or goal.wants(offer) or not goal.labels else 4
             is_signed_out = tab.person.is_staff and link is self._home is not None and not result.is_sign_in
@@ -233,22 +235,25 @@ class Actors:
             tab = tab if result.is_download else _advance(step)
 
     def _take(self, tab: Tab, goal: Goal, offer: Offer, preamble: str) -> Step:
+        """Follow the link or fill in and submit the form, then update the walk's state."""
         self.installation.wait(_STEP)
         if offer.form is None:
             entry, tab = Entry(), replace(tab, typed={}, chosen={})
             result = tab.browser.follow(offer)
         else:
             entry = self._filler.fill(tab.person, goal, tab.page, offer)
-            held = " ".join(
-                value for each in offer.fields for value in entry.values.get(each.name, each.default)
+            form_text = " ".join(
+                value
+                for form_field in offer.fields
+                for value in entry.values.get(form_field.name, form_field.default)
             )
-            kept = {
+            pending_text = {
                 name: text
                 for name, text in tab.typed.items()
-                if (text in held and name not in entry.abandoned)
-                or any(each.name == "kept" for each in offer.fields)
+                if (text in form_text and name not in entry.abandoned)
+                or any(form_field.name == "kept" for form_field in offer.fields)
             }
-            tab = replace(tab, typed=kept | entry.typed, chosen=tab.chosen | entry.values)
+            tab = replace(tab, typed=pending_text | entry.typed, chosen=tab.chosen | entry.values)
             tab = tab if goal is goals.SIGN_IN else replace(tab, button=offer.label)
             result = tab.browser.submit(offer, entry.values, entry.files)
         sent_at = datetime.now(UTC)
@@ -287,12 +292,12 @@ class Actors:
         return mails
 
     def _end_links(self, mails: list[Mail], at: datetime, *, is_resent: bool) -> None:
-        """Note that a request to a new person, or a resent one, ends the earlier links of that company."""
+        """Record that a request to a new person, or a resent one, revokes that company's earlier links."""
         for mail in mails:
-            asked = self.cast.find(mail.to)
-            if asked and not asked.is_staff and (len(asked.inbox) == 1 or is_resent):
+            recipient = self.cast.find(mail.to)
+            if recipient and not recipient.is_staff and (len(recipient.inbox) == 1 or is_resent):
                 for person in self.cast:
-                    if person.company == asked.company and asked.role in {Role.signer, person.role}:
+                    if person.company == recipient.company and recipient.role in {Role.signer, person.role}:
                         person.links_ended_at = at
 
 

@@ -1,4 +1,4 @@
-"""What must hold after every step. Each check yields a sentence for each fault that it finds."""
+"""Invariants checked after every step. Each check yields a message for each fault that it finds."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ _MIN_LINK_LIFETIME = timedelta(days=30)
 
 
 def check_page(step: Step) -> Iterator[str]:
-    """No offer ends on an error page, or asks for a password from someone who has none."""
+    """No link or button leads to an error page, or asks for a password from someone who has none."""
     if step.result is None:
         return
     person, mail, page = step.tab.person, step.tab.mail, step.result
-    is_ended = mail is not None and person.has_lost(mail)
+    is_revoked = mail is not None and person.has_lost(mail)
     is_old = mail is not None and datetime.now(UTC) - mail.at > _MIN_LINK_LIFETIME
     is_link_refused = page.status == 404 and (
         "signoffs/sign_expired.html" in page.templates or step.offer.path.startswith("/download/")
     )
-    if (is_link_refused and (is_ended or is_old)) or (is_ended and page.is_sign_in):
+    if (is_link_refused and (is_revoked or is_old)) or (is_revoked and page.is_sign_in):
         return
     if "sending/sign_on_closed.html" in page.templates and person.role is Role.visitor:
-        return  # Nobody tells a visitor that the link has stopped taking requests.
+        return  # Visitors are not notified when the link closes, so they may still follow it.
     if page.is_error:
         yield f"Error page: {page}"
     elif page.is_sign_in and not person.is_staff:
@@ -58,12 +58,12 @@ def check_worker(records: Records) -> Iterator[str]:
             yield f"A {table} failed: {error}"
 
 
-_CLAIM = re.compile(
+_EMAIL_CLAIM = re.compile(
     r"(?i)\b(will be|ha(s|ve) been|w(as|ere)) (notified|emailed|told)|\bwe (will |have )?(email|notif|sent|asked)"
     r"|\b(request|reminders?|invitation|link|code|letter|reason)( has been| will be)? sent (to|for)|will receive"
     r"|^Draft circulated"
 )
-_NOT_NOW = re.compile(r"(?i)\b(when|once|if|until|already|not|no)\b|\b0 ")
+_CONDITIONAL_OR_NEGATED = re.compile(r"(?i)\b(when|once|if|until|already|not|no)\b|\b0 ")
 _ABOUT_COMPANIES = re.compile(r"(?i)member|compan|signer|signature|everyone|circulated")
 
 
@@ -76,17 +76,17 @@ def check_notifications(step: Step, cast: Cast) -> Iterator[str]:
         texts = step.result.find_texts("//main/*[@role='status']")
         texts += map(get_text, step.offer.form.xpath("preceding-sibling::p[ancestor::details]"))
     recipients = {mail.to for mail in step.mails}
-    companies = {person.email for person in cast if not person.is_staff}
+    company_emails = {person.email for person in cast if not person.is_staff}
     for sentence in (sentence for text in texts for sentence in re.split(r"(?<=\.) ", text)):
-        if not _CLAIM.search(sentence) or _NOT_NOW.search(sentence):
+        if not _EMAIL_CLAIM.search(sentence) or _CONDITIONAL_OR_NEGATED.search(sentence):
             continue
-        named = {person.email for person in cast if person.email in sentence or person.name in sentence}
-        expected = named or (companies if _ABOUT_COMPANIES.search(sentence) else recipients)
+        mentioned = {person.email for person in cast if person.email in sentence or person.name in sentence}
+        expected = mentioned or (company_emails if _ABOUT_COMPANIES.search(sentence) else recipients)
         if not expected & recipients:
             yield f"No such email was sent: “{sentence}”"
 
 
-_WIDTH = {"unnamed": 0, "withheld": 0, "addressee": 1, "public": 2, False: 0, True: 1}
+_CONSENT_LEVEL = {"unnamed": 0, "withheld": 0, "addressee": 1, "public": 2, False: 0, True: 1}
 
 
 class ConsentCheck:
@@ -117,17 +117,17 @@ class ConsentCheck:
                 chosen[name] = bool(values) if name == "corrections" else values[0]
         limits = {name: value for name, value in chosen.items() if value != "same"}
         for name, limit in limits.items():
-            if _WIDTH[signoff.consents.get(name, limit)] > _WIDTH[limit]:
+            if _CONSENT_LEVEL[signoff.consents.get(name, limit)] > _CONSENT_LEVEL[limit]:
                 yield f"Wider consent: {name} is {signoff.consents[name]}, but {company} last chose {limit}"
 
     def _check_edition(self, edition: Any) -> Iterator[str]:
-        content, width = self._records.read_edition(edition), _WIDTH[edition.edition]
+        content, level = self._records.read_edition(edition), _CONSENT_LEVEL[edition.edition]
         for company, chosen in self._chosen.items():
-            naming = _WIDTH[chosen.get("naming", "public")]
-            if naming < width and company in content:
+            naming = _CONSENT_LEVEL[chosen.get("naming", "public")]
+            if naming < level and company in content:
                 yield f"Wider consent: the {edition.edition} edition names {company}"
             if (
-                min(naming, _WIDTH.get(chosen.get("listing"), naming)) < width
+                min(naming, _CONSENT_LEVEL.get(chosen.get("listing"), naming)) < level
                 and get_work_title(company) in content
             ):
                 yield f"Wider consent: the {edition.edition} edition lists works of {company}"

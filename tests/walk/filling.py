@@ -67,10 +67,12 @@ class Entry:
     """The person whose address was entered."""
 
     def __str__(self) -> str:
-        shown = {name: self.typed.get(name) or " ".join(values)[:40] for name, values in self.values.items()}
-        shown |= {name: filename for name, (filename, _content) in self.files.items()}
+        summary = {
+            name: self.typed.get(name) or " ".join(values)[:40] for name, values in self.values.items()
+        }
+        summary |= {name: filename for name, (filename, _content) in self.files.items()}
         return ", ".join(
-            f"{name}={'…' if re.search('code|password', name) else text!r}" for name, text in shown.items()
+            f"{name}={'…' if re.search('code|password', name) else text!r}" for name, text in summary.items()
         )
 
 
@@ -90,47 +92,47 @@ class _Filling:
     def __init__(self, filler: Filler, person: Person, goal: goals.Goal, page: Page, button: Offer) -> None:
         self.filler, self.random, self.cast = filler, filler.random, filler.cast
         self.person, self.goal, self.page, self.button = person, goal, page, button
-        self.fields = {each.name: each for each in button.fields if each.type != "hidden"}
+        self.fields = {control.name: control for control in button.fields if control.type != "hidden"}
         self.entry = Entry()
 
     def run(self) -> Entry:
-        for each in self.fields.values():
-            if each.type in {"radio", "select", "checkbox"}:
-                if (options := self._choose(each)) is not None:
-                    self.entry.values[each.name] = options
-            elif each.type == "file":
-                self._attach(each)
-            elif (text := self._write(each)) is not None:
-                self.entry.values[each.name] = [text]
-        self.entry.abandoned = {name for name, each in self.fields.items() if not self._applies(each)}
+        for control in self.fields.values():
+            if control.type in {"radio", "select", "checkbox"}:
+                if (options := self._choose(control)) is not None:
+                    self.entry.values[control.name] = options
+            elif control.type == "file":
+                self._attach(control)
+            elif (text := self._write(control)) is not None:
+                self.entry.values[control.name] = [text]
+        self.entry.abandoned = {name for name, control in self.fields.items() if not self._applies(control)}
         return self.entry
 
-    def _is_changed(self, each: Field) -> bool:
-        return self.random.random() < _CHANGE_RATES.get(each.name, _DEFAULT_CHANGE_RATE)
+    def _is_changed(self, control: Field) -> bool:
+        return self.random.random() < _CHANGE_RATES.get(control.name, _DEFAULT_CHANGE_RATE)
 
-    def _choose(self, each: Field) -> list[str] | None:
-        options = [option for option in each.options if option not in {"", "custom"}]
-        if each.name == "decision" and (shown_for := self._list_decisions_of_button()):
-            if each.default[0] not in shown_for:
-                return [self.random.choice(shown_for)]
-            options = shown_for
-        if each.name == "roles":
+    def _choose(self, control: Field) -> list[str] | None:
+        options = [option for option in control.options if option not in {"", "custom"}]
+        if control.name == "decision" and (decisions := self._list_decisions_of_button()):
+            if control.default[0] not in decisions:
+                return [self.random.choice(decisions)]
+            options = decisions
+        if control.name == "roles":
             return ["officer"]
-        if _NEVER_CHANGED.search(each.name) or not options:
+        if _NEVER_CHANGED.search(control.name) or not options:
             return None
-        if each.type != "checkbox":
-            is_needed = not any(each.default) and (each.type == "radio" or each.is_required)
-            if not is_needed and not self._is_changed(each):
+        if control.type != "checkbox":
+            is_needed = not any(control.default) and (control.type == "radio" or control.is_required)
+            if not is_needed and not self._is_changed(control):
                 return None
             return [
-                self.random.choice([option for option in options if option not in each.default] or options)
+                self.random.choice([option for option in options if option not in control.default] or options)
             ]
-        if each.is_required:
+        if control.is_required:
             return options
-        if not self._is_changed(each):
+        if not self._is_changed(control):
             return None
         toggled = self.random.choice(options)
-        return [option for option in options if (option in each.default) != (option == toggled)]
+        return [option for option in options if (option in control.default) != (option == toggled)]
 
     def _list_decisions_of_button(self) -> list[str]:
         """Return the decisions for which the style sheet shows the button, if it depends on the decision."""
@@ -141,31 +143,31 @@ class _Filling:
             return ["approve"] if self.button.label == "Decline" else ["approve", "approve_with_reservation"]
         return []
 
-    def _attach(self, each: Field) -> None:
-        if self.person.company and re.search(r"csv", each.get("accept") or ""):
+    def _attach(self, control: Field) -> None:
+        if self.person.company and re.search(r"csv", control.get("accept") or ""):
             title = get_work_title(self.person.company)
             rows = [
                 f"{title} {next(self.filler.numbers)},anime,2014\n" for _ in range(self.random.randint(1, 3))
             ]
-            self.entry.files[each.name] = "works.csv", "".join(["Title,Type,Year\n", *rows]).encode()
-        elif each.is_required:
-            self.entry.files[each.name] = "note.txt", b"Sent by courier.\n"
+            self.entry.files[control.name] = "works.csv", "".join(["Title,Type,Year\n", *rows]).encode()
+        elif control.is_required:
+            self.entry.files[control.name] = "note.txt", b"Sent by courier.\n"
 
-    def _write(self, each: Field) -> str | None:
-        name, (current, *_) = each.name, each.default
-        if each.type == "password":
+    def _write(self, control: Field) -> str | None:
+        name, (current, *_) = control.name, control.default
+        if control.type == "password":
             return PASSWORD
-        if each.get("autocomplete") == "one-time-code":
-            return self._get_code(each)
-        if name.startswith("text_") or (each.type == "textarea" and each.label == "Proposed wording"):
+        if control.get("autocomplete") == "one-time-code":
+            return self._get_code(control)
+        if name.startswith("text_") or (control.type == "textarea" and control.label == "Proposed wording"):
             return self._edit_letter(name, current)
         if name == "officers_needed":
             officers = sum(person.is_staff and bool(person.authenticator) for person in self.cast)
-            return str(self.random.randint(1, officers)) if self._is_changed(each) else None
+            return str(self.random.randint(1, officers)) if self._is_changed(control) else None
         if current:
             return None
-        if each.type in {"date", "datetime-local"}:
-            return self._write_date(each) if each.is_required else None
+        if control.type in {"date", "datetime-local"}:
+            return self._write_date(control) if control.is_required else None
         if "organisation" in self.fields and name in {"organisation", "name", "email"}:
             return getattr(self.person, "company" if name == "organisation" else name)
         if name in {"name", "email", "company"} and self._asks_for_person():
@@ -175,30 +177,33 @@ class _Filling:
                 self.cast.add(Role.signer, company) for company in self.cast.list_unasked_companies()[:4]
             )
             return "\n".join(f"{signer.company}, {signer.name}, {signer.email}" for signer in signers)
-        if each.label in _FIXED_TEXTS:
-            return _FIXED_TEXTS[each.label]
-        return self._write_free_text(each)
+        if control.label in _FIXED_TEXTS:
+            return _FIXED_TEXTS[control.label]
+        return self._write_free_text(control)
 
-    def _write_free_text(self, each: Field) -> str | None:
-        is_wanted = self.page.alerts or self.random.random() < (0.7 if each.type == "textarea" else 0.3)
-        if not each.is_required and not (_FREE_TEXT.search(each.name) and is_wanted and self._applies(each)):
+    def _write_free_text(self, control: Field) -> str | None:
+        is_wanted = self.page.alerts or self.random.random() < (0.7 if control.type == "textarea" else 0.3)
+        if not control.is_required and not (
+            _FREE_TEXT.search(control.name) and is_wanted and self._applies(control)
+        ):
             return None
-        if each.type == "number":
-            return each.get("min") or "1"
-        if each.type == "email" or each.get("inputmode") == "email":
+        if control.type == "number":
+            return control.get("min") or "1"
+        if control.type == "email" or control.get("inputmode") == "email":
             return "office@commission.example"
-        if each.type == "url":
+        if control.type == "url":
             return "https://commission.example/notice"
-        return self._mark(each.name)
+        return self._mark(control.name)
 
-    def _applies(self, each: Field) -> bool:
+    def _applies(self, control: Field) -> bool:
         """Return False for a field that belongs to another answer than the one being given."""
-        if "decision" not in self.fields or each.name not in {"reason", "reservation"}:
+        if "decision" not in self.fields or control.name not in {"reason", "reservation"}:
             return True
         decision = self.entry.values.get("decision", self.fields["decision"].default)
-        return decision == ["decline" if each.name == "reason" else "approve_with_reservation"]
+        return decision == ["decline" if control.name == "reason" else "approve_with_reservation"]
 
     def _mark(self, name: str) -> str:
+        """Return a unique text for the field, and record it so that the checks can search for it."""
         self.entry.typed[name] = f"Wording {next(self.filler.numbers)}"
         return self.entry.typed[name]
 
@@ -211,10 +216,10 @@ class _Filling:
         end = re.search(r"(?<=[a-z])\.(\s|$)|$", text).start()
         return f"{text[:end]}, as {self._mark(name)} shows{text[end:]}"
 
-    def _write_date(self, each: Field) -> str:
-        is_future = re.search("deadline|until|due", each.name)
+    def _write_date(self, control: Field) -> str:
+        is_future = re.search("deadline|until|due", control.name)
         moment = datetime.now(ZoneInfo("Asia/Tokyo")) + timedelta(days=20 if is_future else 0)
-        return moment.strftime("%Y-%m-%d" if each.type == "date" else "%Y-%m-%dT%H:%M")
+        return moment.strftime("%Y-%m-%d" if control.type == "date" else "%Y-%m-%dT%H:%M")
 
     def _asks_for_person(self) -> bool:
         """Return whether the form takes the address of someone who will use the portal."""
@@ -238,9 +243,9 @@ class _Filling:
         role = Role.uploader if "upload" in self.page.heading else Role.signer
         return self.cast.add(role, self.person.company or find_company(self.button))
 
-    def _get_code(self, each: Field) -> str | None:
+    def _get_code(self, control: Field) -> str | None:
         if not self.person.is_staff:
-            return self._read_emailed_code(each)
+            return self._read_emailed_code(control)
         if "password" in self.fields:
             return None
         for secret in self.page.find_texts("//code[contains(@class, 'secret')]"):
@@ -248,9 +253,9 @@ class _Filling:
         self.filler.wait(timedelta(seconds=totp.STEP))  # Each code works once.
         return totp.generate_code(self.person.authenticator, totp.get_time_step(datetime.now(UTC)))
 
-    def _read_emailed_code(self, each: Field) -> str | None:
+    def _read_emailed_code(self, control: Field) -> str | None:
         mail = next((mail for mail in reversed(self.person.inbox) if mail.code), None)
-        if mail is None or (mail is self.person.used_code and not each.is_required):
+        if mail is None or (mail is self.person.used_code and not control.is_required):
             return None
         self.person.used_code = mail
         return mail.code

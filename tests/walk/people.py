@@ -49,14 +49,14 @@ class Person:
     authenticator: str = ""
     used_code: Mail | None = None
     links_ended_at: datetime | None = None
-    """When the person was last replaced or their link was resent, which ends the links sent until then."""
+    """When the person was last replaced or their link was resent, which revokes the links sent until then."""
 
     @property
     def is_staff(self) -> bool:
         return self.company is None
 
     def has_lost(self, mail: Mail) -> bool:
-        """Return whether the links in *mail* were ended on purpose."""
+        """Return whether the links in *mail* were deliberately revoked."""
         return self.links_ended_at is not None and mail.at < self.links_ended_at
 
     def __str__(self) -> str:
@@ -84,11 +84,11 @@ def find_company(offer: Offer) -> str | None:
     """Return the company that is named nearest to a button."""
     for ancestor in offer.element.iterancestors():
         text = get_text(ancestor)
-        if named := [company for company in COMPANIES if company in text]:
-            return named[0]
+        if matches := [company for company in COMPANIES if company in text]:
+            return matches[0]
     return None
 
 
 def get_work_title(company: str) -> str:
-    """Return how the titles of a company's works begin."""
+    """Return the prefix of the titles of a company's works."""
     return f"Chronicle {(*COMPANIES, *OUTSIDERS).index(company)} volume"

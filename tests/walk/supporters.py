@@ -1,4 +1,4 @@
-"""What must hold for requests through a sign-on link, and for supporters."""
+"""Invariants for requests through a sign-on link, and for supporters."""
 
 from __future__ import annotations
 
@@ -25,26 +25,26 @@ class SupporterCheck:
         if requests := self._records.list_rows("sign_on_request"):
             if step.tab and step.tab.person.is_staff and step.offer.label.startswith("Accept"):
                 self._accepted |= {row.id for row in requests if row.state == "accepted"}
-            waiting = [row for row in requests if row.id not in self._accepted]
-            named = {row.organisation for row in requests if row.id in self._accepted}
-            outsiders = {row.organisation for row in waiting if row.organisation in OUTSIDERS}
-            texts = {row.location for row in waiting} | (outsiders - named)
+            unaccepted = [row for row in requests if row.id not in self._accepted]
+            accepted_names = {row.organisation for row in requests if row.id in self._accepted}
+            outsiders = {row.organisation for row in unaccepted if row.organisation in OUTSIDERS}
+            texts = {row.location for row in unaccepted} | (outsiders - accepted_names)
             yield from self._check_hidden(step, texts)
             if step.offer is None or step.offer.is_post:
                 yield from self._check_results(step)
 
     def _check_hidden(self, step: Step, texts: set[str]) -> Iterator[str]:
         """Only a visitor's own pages and the staff's list of requests may show these *texts*."""
-        places = {"an email": " ".join(mail.subject + mail.text for mail in step.mails)}
+        sources = {"an email": " ".join(mail.subject + mail.text for mail in step.mails)}
         if step.result and not step.result.is_download and step.tab.person.role is not Role.visitor:
             outside_review = "//text()[not(ancestor::form[contains(@action, '/sign-on-requests')])]"
-            places["the page"] = " ".join(step.result.tree.xpath(outside_review))
+            sources["the page"] = " ".join(step.result.tree.xpath(outside_review))
         if texts and step.offer and step.offer.is_post:
-            places["the database"] = self._records.dump(without={"sign_on_request"})
-        for place, content in places.items():
+            sources["the database"] = self._records.dump(without={"sign_on_request"})
+        for source, content in sources.items():
             for text in sorted(texts):
                 if text in content:
-                    yield f"Not accepted: “{text}” is in {place}"
+                    yield f"Not accepted: “{text}” is in {source}"
 
     def _check_results(self, step: Step) -> Iterator[str]:
         before, self._verdicts = self._verdicts, self._records.get_verdicts()

@@ -65,7 +65,7 @@ def run_walk(folder: Path, template: Path, seed: int, max_steps: int = MAX_STEPS
     return walk
 
 
-def test_everything_offered_works_at_every_stage(tmp_path, sqlite_template):
+def test_random_walks_find_no_faults_and_reach_every_main_stage(tmp_path, sqlite_template):
     reached, steps = Counter(), 0
     for seed in range(FIRST_SEED, FIRST_SEED + WALKS):
         walk = run_walk(tmp_path / str(seed), sqlite_template, seed)

@@ -58,16 +58,16 @@ def test_asset_name_depends_on_content() -> None:
 
 @pytest.mark.asvs("15.1.2")
 def test_vendored_files_match_manifest() -> None:
-    listed = tomllib.loads((STATIC / "vendor" / "VENDOR.toml").read_text("utf-8"))["file"]
-    for entry in listed:
+    manifest = tomllib.loads((STATIC / "vendor" / "VENDOR.toml").read_text("utf-8"))["file"]
+    for entry in manifest:
         data = (STATIC / "vendor" / entry["path"]).read_bytes()
         assert sha256(data).hexdigest() == entry["sha256"], entry["path"]
         assert (STATIC / "vendor" / entry["path"]).parent.joinpath("LICENSE").exists()
-    present = {
+    actual_paths = {
         str(path.relative_to(STATIC / "vendor")) for path in (STATIC / "vendor").rglob("*") if path.is_file()
     }
-    listed_paths = {entry["path"] for entry in listed}
-    assert {path for path in present if not path.endswith(("LICENSE", "VENDOR.toml"))} == listed_paths
+    listed_paths = {entry["path"] for entry in manifest}
+    assert {path for path in actual_paths if not path.endswith(("LICENSE", "VENDOR.toml"))} == listed_paths
 
 
 def test_compressed_page_length_is_randomized(app: Flask) -> None:

@@ -112,13 +112,13 @@ def test_log_page_tolerates_any_before_parameter(minimal_app, path):
 
 def test_huge_or_invalid_page_and_row_numbers_cause_no_server_error(app):
     scenario = make_works_scenario()
-    staff, member = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
-    works = f"/campaigns/{scenario.campaign_id}/works"
+    staff, client = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
+    works_url = f"/campaigns/{scenario.campaign_id}/works"
     for number in (HUGE, str(2**63), "-1", "²", "99999999"):
         assert staff.get(f"/messages?page={number}").status_code == 200
-        assert member.get(f"{works}?page={number}").status_code == 200
+        assert client.get(f"{works_url}?page={number}").status_code == 200
     for number in (HUGE, str(2**63), str(2**63 - 1)):
-        assert member.get(f"{works}/rows/{number}").status_code == 404
+        assert client.get(f"{works_url}/rows/{number}").status_code == 404
 
 
 @pytest.mark.parametrize(
@@ -176,7 +176,7 @@ def test_instant_column_rejects_out_of_range_years_and_round_trips(dialect):
     assert whole_seconds in {at.replace(microsecond=0), "1900-01-02T03:04:05.000000Z"}
 
 
-# --- Input is preserved after an error - -----------------------------------------------------------
+# --- Input is preserved after an error -----------------------------------------------------------
 
 
 def version_of(text: str) -> str:
@@ -185,38 +185,38 @@ def version_of(text: str) -> str:
 
 def test_work_form_keeps_input_after_version_conflict(app):
     scenario = make_works_scenario()
-    member, new_row_url = (
+    client, new_row_url = (
         client_with_new_seat(app, scenario.one),
         f"/campaigns/{scenario.campaign_id}/works/rows/new",
     )
     fields = {"kind": "tv", "published": "2021", "consent": ""}
-    old = version_of(member.get(new_row_url).text)
-    assert submit(member, new_row_url, title="潮騒ロケット", version=old, **fields).status_code == 303
-    response = submit(member, new_row_url, title="霧の灯台守", version=old, **fields)
+    stale = version_of(client.get(new_row_url).text)
+    assert submit(client, new_row_url, title="潮騒ロケット", version=stale, **fields).status_code == 303
+    response = submit(client, new_row_url, title="霧の灯台守", version=stale, **fields)
     assert response.status_code == 409
     assert "霧の灯台守" in response.text
     assert "The list has changed since you opened it" in response.text
     current = version_of(response.text)
-    assert current != old
-    assert submit(member, new_row_url, title="霧の灯台守", version=current, **fields).status_code == 303
+    assert current != stale
+    assert submit(client, new_row_url, title="霧の灯台守", version=current, **fields).status_code == 303
 
 
 def test_withdrawal_form_keeps_reason_when_step_up_is_required(app):
     fixture = create_correspondence_fixture()
-    staff, home = client_with_new_seat(app, fixture.staff), f"/issues/{fixture.issue_id}"
+    staff, issue_url = client_with_new_seat(app, fixture.staff), f"/issues/{fixture.issue_id}"
     ensure_authenticator(fixture.staff.person_id)
     restore_step_up(app)
-    page = staff.get(home).text
+    page = staff.get(issue_url).text
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', page).group(1)
     form = {"csrf_token": token, "reason": "The second demand was met."}
-    response = staff.post(f"{home}/withdraw", data=form)
+    response = staff.post(f"{issue_url}/withdraw", data=form)
     assert response.status_code == 401
-    for words in ("The second demand was met.", 'name="code"', '<details class="ask ask-danger" open'):
-        assert words in response.text
-    wrong = staff.post(f"{home}/withdraw", data={**form, "code": "000 00"})
+    for fragment in ("The second demand was met.", 'name="code"', '<details class="ask ask-danger" open'):
+        assert fragment in response.text
+    wrong = staff.post(f"{issue_url}/withdraw", data={**form, "code": "000 00"})
     assert wrong.status_code == 422
     assert "The second demand was met." in wrong.text
-    empty = staff.post(f"{home}/withdraw", data={**form, "reason": " "})
+    empty = staff.post(f"{issue_url}/withdraw", data={**form, "reason": " "})
     assert empty.status_code == 422
     assert "Enter a reason for the withdrawal" in empty.text
 
@@ -226,34 +226,34 @@ def test_withdrawal_form_keeps_reason_when_step_up_is_required(app):
 
 @pytest.mark.both_databases
 def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
-    inside, leave, concurrency = threading.Semaphore(0), threading.Event(), []
+    started, finish, concurrency = threading.Semaphore(0), threading.Event(), []
     running = []
 
-    def slow(_path, **_options):
+    def slow_check(_path, **_options):
         running.append(1)
         concurrency.append(len(running))
-        inside.release()
-        leave.wait(10)
+        started.release()
+        finish.wait(10)
         running.pop()
         raise RuntimeError("the checker fell over")  # The lock must still be released.
 
-    monkeypatch.setattr(verification, "check_file", slow)
+    monkeypatch.setattr(verification, "check_file", slow_check)
     monkeypatch.setattr(verification, "LOCK_TIMEOUT_SECONDS", 0.05)
 
-    def first():
+    def first_upload():
         with pytest.raises(RuntimeError):
             verification.check_upload(b"one", house=None)
 
-    thread = threading.Thread(target=first)
+    thread = threading.Thread(target=first_upload)
     thread.start()
-    assert inside.acquire(timeout=5)
+    assert started.acquire(timeout=5)
     client = minimal_app.test_client()
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
     response = client.post("/verify", data={"csrf_token": token, "file": (io.BytesIO(b"two"), "two.pdf")})
     assert response.status_code == 503
     assert "The verification service is busy. Try again in a minute." in response.text
     PageValidator(response.text)
-    leave.set()
+    finish.set()
     thread.join(5)
     with pytest.raises(RuntimeError):
         verification.check_upload(b"three", house=None)

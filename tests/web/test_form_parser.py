@@ -53,7 +53,7 @@ def test_eight_megabyte_form_is_parsed_within_time_limit(unit):
     assert (name, len(value) > 800_000) == ("a", True)
     assert (
         time.process_time() - started < 0.8
-    )  # measured on a busy machine: 0.5 s, and 2.7 s by Werkzeug's reader
+    )  # On a busy machine this takes 0.5 s, and Werkzeug's parser takes 2.7 s.
 
 
 def test_form_with_too_many_fields_or_bad_escapes_is_rejected():

@@ -83,7 +83,7 @@ def test_form_opened_for_other_seat_is_rejected_and_keeps_input(browser, person)
     assert response.status_code == 409
     PageValidator(response.text)
     assert "You opened this page while acting for A Inc., but you are now acting for B Inc." in response.text
-    assert "new-address@a.example" in response.text  # not lost
+    assert "new-address@a.example" in response.text  # The input is preserved.
     assert "/seats" in response.text
 
 
@@ -98,8 +98,8 @@ def test_seat_conflict_page_does_not_reveal_other_users_company(browser, person)
     other = run_as_system(
         identity.create_person, email="x@c.example", name="X", language="en", password=PASSWORD
     )
-    theirs = add_seat(other, make_member("c", "C Inc.", "", ""), Role.manager)
-    for seat_id in (theirs.id, "0" * 32, ""):
+    other_seat = add_seat(other, make_member("c", "C Inc.", "", ""), Role.manager)
+    for seat_id in (other_seat.id, "0" * 32, ""):
         response = browser.client.post(url, data={**fields, "acting_seat": seat_id})
         assert response.status_code == 409
         assert "C Inc." not in response.text
@@ -108,10 +108,10 @@ def test_seat_conflict_page_does_not_reveal_other_users_company(browser, person)
 def test_session_with_ended_seat_does_not_switch_to_another(database):
     member, other = make_member("a", "A Inc.", "", ""), make_member("b", "B Inc.", "", "")
     person = run_as_system(identity.create_person, email=EMAIL, name="A", language="en", password=PASSWORD)
-    mine, second = add_seat(person, member, Role.viewer), add_seat(person, other, Role.viewer)
-    run_as_system(members.end_seat, seat_id=mine.id)
+    first, second = add_seat(person, member, Role.viewer), add_seat(person, other, Role.viewer)
+    run_as_system(members.end_seat, seat_id=first.id)
     act = system_actor(datetime.now(UTC))
-    assert db.read(lambda s, _a: members.seat_for_session(s, person.id, mine.id), act) == (None, 1)
+    assert db.read(lambda s, _a: members.seat_for_session(s, person.id, first.id), act) == (None, 1)
     assert db.read(lambda s, _a: members.seat_for_session(s, person.id, None), act) == (second, 1)
 
 
@@ -126,7 +126,7 @@ def test_handwritten_form_templates_include_seat_field():
     assert sorted(missing) == ["templates/base.html", "templates/identity/send_again.html"]
 
 
-# --- Expired sessions-----------------------------------------------------------------------------
+# --- Expired sessions -----------------------------------------------------------------------------
 
 
 def expire_sessions():
@@ -138,14 +138,14 @@ def post_after_session_expiry(browser, person):
     add_seat(person, None, Role.case_manager, Role.administrator)
     add_seat(person, make_member("a", "A Inc.", "", ""), Role.viewer)
     browser.sign_in(EMAIL, PASSWORD)
-    staff = next(
+    staff_seat = next(
         s
         for s in db.read(
             lambda s, _a: members.list_person_seats(s, person.id), system_actor(datetime.now(UTC))
         )
         if not s.member_id
     )
-    browser.post("/seats", seat=staff.id)
+    browser.post("/seats", seat=staff_seat.id)
     fields = fields_of(browser.get("/members/new"), "/members/new")
     expire_sessions()
     typed = {
@@ -232,7 +232,7 @@ def test_expired_csrf_token_page_shows_submitted_input(browser, person):
     assert re.findall("<dt>(.*?)</dt><dd>(.*?)</dd>", panel) == [("You typed", "Kumo Toys")]
 
 
-# --- Language of error pages - --------------------------------------------------------------------
+# --- Language of error pages ---------------------------------------------------------------------
 
 
 def test_language_switch_on_error_page_returns_to_safe_local_url(browser, person):

@@ -54,6 +54,7 @@ CHOSEN = ImportChoices(ReadOptions("cp1252"), 0, {0: "name", 1: None}, answers={
 
 
 def post(fields, choices=CHOSEN):
+    """Return the choices that are read when a preview of *choices* is submitted with *fields*."""
     return read_import_choices({STATE_FIELD: ImportPreview(REPORT, SCHEMA, choices).state, **fields}, SCHEMA)
 
 
@@ -62,7 +63,7 @@ def test_reports_and_choices_survive_json():
     assert choices_from_json(json.loads(json.dumps(choices_to_json(CHOSEN)))) == CHOSEN
 
 
-def test_a_form_without_the_previews_fields_gives_the_defaults():
+def test_form_without_preview_fields_gives_default_choices():
     saved = {"pet": "name"}
     assert read_import_choices({}, SCHEMA, saved) == ImportChoices(saved_columns=saved)
 
@@ -127,7 +128,7 @@ def test_a_long_run_of_skipped_rows_is_collapsed():
     assert [(group.first, group.last) for group in groups] == [(2, 499), (500, 500)]
 
 
-def test_the_macros_put_notices_first_and_escape_the_files_text(app):
+def test_preview_macros_put_notices_first_and_escape_file_content(app):
     with app.test_request_context():
         app.preprocess_request()
         html = render_template_string(
@@ -154,7 +155,7 @@ def test_the_macros_put_notices_first_and_escape_the_files_text(app):
     ],
 )
 def test_confirming_detects_settings_that_were_not_previewed(fields, has_changed):
-    shown = {"encoding": "cp1252", "head": "0", "column-0": "name", "column-1": ""}
-    form = {STATE_FIELD: ImportPreview(REPORT, SCHEMA).state, SETTINGS_FIELD: "1", **shown, **fields}
+    previewed = {"encoding": "cp1252", "head": "0", "column-0": "name", "column-1": ""}
+    form = {STATE_FIELD: ImportPreview(REPORT, SCHEMA).state, SETTINGS_FIELD: "1", **previewed, **fields}
     assert has_changed_settings(form, SCHEMA) is has_changed
     assert (read_import_choices(form, SCHEMA) == ImportChoices()) is (not fields)

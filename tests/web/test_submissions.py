@@ -78,8 +78,8 @@ def test_concurrent_submissions_of_one_form_create_one_campaign(client, scenario
 
 def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, scenario):
     form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
-    released = {name: value for name, value in form.items() if name != "form_id"}
-    for data in (form, {**form, "title_en": "Third"}, open_form(client, **CAMPAIGN), released, released):
+    without_id = {name: value for name, value in form.items() if name != "form_id"}
+    for data in (form, {**form, "title_en": "Third"}, open_form(client, **CAMPAIGN), without_id, without_id):
         client.post(NEW, data=data)
     assert count(scenario, "campaign") == before + 5
 
@@ -92,7 +92,7 @@ def test_repeated_upload_is_detected_by_file_content(client, scenario):
     assert (count(scenario, "exhibit"), count(scenario, "form_submission")) == (2, 2)
 
 
-def test_failed_use_case_does_not_use_up_the_form(client, scenario, monkeypatch):
+def test_form_can_be_resubmitted_after_use_case_fails(client, scenario, monkeypatch):
     def fail(*_args, **_kwargs):
         raise DatabaseBusyError
 

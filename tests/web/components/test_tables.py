@@ -49,7 +49,7 @@ SPEC = TableSpec(
     size=3,
 )
 
-# --- Query parameters --- ---------------------------------------------------------------------------
+# --- Query parameters ----------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -92,11 +92,11 @@ def test_table_query_round_trips_through_url_parameters(query):
 
 @given(QUERIES, st.sampled_from(["name", "works"]))
 def test_toggling_sort_selects_column_then_reverses_order(query, name):
-    once = toggle_sort(SPEC, parse_table_query(SPEC, query), name)
-    assert once.sort == name
-    assert once.page == 1
-    assert toggle_sort(SPEC, once, name).descending is not once.descending
-    assert toggle_sort(SPEC, once, "note") == once
+    toggled = toggle_sort(SPEC, parse_table_query(SPEC, query), name)
+    assert toggled.sort == name
+    assert toggled.page == 1
+    assert toggle_sort(SPEC, toggled, name).descending is not toggled.descending
+    assert toggle_sort(SPEC, toggled, "note") == toggled
 
 
 @given(st.lists(st.none() | st.integers(0, 5)), QUERIES)
@@ -254,13 +254,13 @@ def test_member_csv_export_honours_selection_and_can_be_reimported(app, staff):
     create_members((*NAMES, ("=危険社", "キケン", "=1+1 Inc.", "JP")))
     client = client_with_new_seat(app, staff)
     views = db.read(members.list_members, staff)
-    everything = members.read_members_csv(client.get("/members.csv").data)
-    assert everything.problems == ()
-    assert {row.names["en"] for row in everything.rows} >= {"Zeta Inc.", "Midori Co.", "Alpha Ltd"}
+    full_export = members.read_members_csv(client.get("/members.csv").data)
+    assert full_export.problems == ()
+    assert {row.names["en"] for row in full_export.rows} >= {"Zeta Inc.", "Midori Co.", "Alpha Ltd"}
     assert "'=1+1 Inc." in client.get("/members.csv").text
     french = next(view for view in views if view.country == "FR")
-    chosen = members.read_members_csv(client.get(f"/members.csv?member={french.id}&member=nonsense").data)
-    assert [row.slug for row in chosen.rows] == [french.slug]
+    selection = members.read_members_csv(client.get(f"/members.csv?member={french.id}&member=nonsense").data)
+    assert [row.slug for row in selection.rows] == [french.slug]
     assert client.get("/members.csv?country=FR").text.count("\n") == 2
     assert client.get("/members.csv").headers["Content-Disposition"] == 'attachment; filename="members.csv"'
 
@@ -293,12 +293,12 @@ def test_campaign_board_is_sorted_and_filtered(app, staff):
     )
     views = db.read(members.list_members, staff)
     db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=[view.id for view in views])
-    paris = next(view.id for view in views if view.country == "FR")
+    french_id = next(view.id for view in views if view.country == "FR")
     db.run(
         campaigns.answer_invitation,
         system_actor(datetime.now(UTC)),
         campaign_id=campaign.id,
-        member_id=paris,
+        member_id=french_id,
         join=True,
     )
     client, path = client_with_new_seat(app, staff), f"/campaigns/{campaign.id}/status"
@@ -359,8 +359,11 @@ def test_works_lists_are_sorted_and_filtered_for_member_and_staff(app):
     scenario.submit_works(scenario.one, *works)
     titles = tuple(row.title for row in works)
     path = f"/campaigns/{scenario.campaign_id}/works"
-    own, submitted = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
-    for client, url in ((own, path), (submitted, f"{path}/members/{scenario.one.member_id}")):
+    member_client, staff_client = (
+        client_with_new_seat(app, scenario.one),
+        client_with_new_seat(app, scenario.staff),
+    )
+    for client, url in ((member_client, path), (staff_client, f"{path}/members/{scenario.one.member_id}")):
         assert sort_by_position(client.get(url).text, *titles) == list(titles)
         assert sort_by_position(client.get(f"{url}?sort=title").text, *titles) == [
             "Beta",
@@ -383,10 +386,10 @@ def test_works_lists_are_sorted_and_filtered_for_member_and_staff(app):
         ):
             text = client.get(f"{url}?{query}").text.split('id="content"')[1]
             assert [title for title in titles if title in text] == expected, query
-    assert "Not submitted" in submitted.get(path).text
-    assert submitted.get(f"{path}?state=submitted").text.count('<th scope="row">') == 1
-    assert submitted.get(f"{path}?state=none&sort=works").text.count('<th scope="row">') == 1
-    assert "No members match these filters." in submitted.get(f"{path}?q=zzz").text
+    assert "Not submitted" in staff_client.get(path).text
+    assert staff_client.get(f"{path}?state=submitted").text.count('<th scope="row">') == 1
+    assert staff_client.get(f"{path}?state=none&sort=works").text.count('<th scope="row">') == 1
+    assert "No members match these filters." in staff_client.get(f"{path}?q=zzz").text
 
 
 @pytest.mark.integration
@@ -454,9 +457,9 @@ def test_query_count_of_table_pages_is_independent_of_row_count(app, staff):
 
     add_members(0, 2)
     count_statements(client, urls[0])  # The first request fills the caches.
-    few = [count_statements(client, url) for url in urls]
+    baseline = [count_statements(client, url) for url in urls]
     add_members(2, 12)
-    assert [count_statements(client, url) for url in urls] == few
+    assert [count_statements(client, url) for url in urls] == baseline
 
 
 def test_table_module_does_not_import_flask():

@@ -17,7 +17,7 @@ def test_concurrent_threads_load_template_only_once():
         time.sleep(0.1)
         return "a page"
 
-    templates = TemplateEnvironment(Flask(__name__), loader=FunctionLoader(load_slowly))
+    environment = TemplateEnvironment(Flask(__name__), loader=FunctionLoader(load_slowly))
     with ThreadPoolExecutor(4) as threads:
-        list(threads.map(templates.get_or_select_template, ["page.html"] * 4))
+        list(threads.map(environment.get_or_select_template, ["page.html"] * 4))
     assert loaded == ["page.html"]
