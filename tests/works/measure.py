@@ -74,8 +74,8 @@ def generate_workbook(rows: int = ROWS) -> bytes:
     """Generate a reproducible workbook that resembles a publisher's list."""
     rng, out = random.Random(7), io.BytesIO()
 
-    def text(alphabet: str, least: int, most: int) -> str:
-        return "".join(rng.choice(alphabet) for _ in range(rng.randint(least, most)))
+    def text(alphabet: str, shortest: int, longest: int) -> str:
+        return "".join(rng.choice(alphabet) for _ in range(rng.randint(shortest, longest)))
 
     with xlsxwriter.Workbook(out, {"constant_memory": True}) as book:
         sheet = book.add_worksheet()
@@ -120,10 +120,10 @@ class StepTimings:
 
     def line(self, what: str, *steps: str) -> str:
         """Format the median in seconds and as a multiple of the baseline, with the range."""
-        took = [sum(done[step] for step in steps or [what]) for _, done in self.rounds]
-        times = [seconds / unit for seconds, (unit, _) in zip(took, self.rounds, strict=True)]
-        middle = f"{statistics.median(took):7.2f} s{statistics.median(times):7.2f} ×"
-        return f"{what:46}{middle}   ({min(times):.2f} to {max(times):.2f})"
+        totals = [sum(timings[step] for step in steps or [what]) for _, timings in self.rounds]
+        ratios = [seconds / unit for seconds, (unit, _) in zip(totals, self.rounds, strict=True)]
+        medians = f"{statistics.median(totals):7.2f} s{statistics.median(ratios):7.2f} ×"
+        return f"{what:46}{medians}   ({min(ratios):.2f} to {max(ratios):.2f})"
 
 
 def measure_calamine_read(data: bytes) -> list[float]:
@@ -187,18 +187,18 @@ def run_round(data: bytes, measured: StepTimings) -> None:
 def main(prepare: Callable[[], bytes] = generate_workbook, rounds: int = 3) -> int:
     """Run the benchmark and print the results."""
     load_models()
-    data, measured = prepare(), StepTimings()
+    data, timings = prepare(), StepTimings()
     for _ in range(rounds):
-        run_round(data, measured)
-    unit = statistics.median(unit for unit, _ in measured.rounds)
-    print(f"{ROWS} rows, {len(data) / 1e6:.1f} MB; python-calamine alone: {unit:.2f} s of processor time")
+        run_round(data, timings)
+    baseline = statistics.median(baseline for baseline, _ in timings.rounds)
+    print(f"{ROWS} rows, {len(data) / 1e6:.1f} MB; python-calamine alone: {baseline:.2f} s of processor time")
     print(f"Medians of {rounds} rounds, as multiples of that (least to most)")
     for phase, steps in (("Preview", (READ, COMPARE, STAGING)), ("Confirm and submit", (LIST, SUBMIT))):
         for step in steps:
-            print(measured.line(f"  {step}", step))
-        print(measured.line(phase, *steps))
-    for other in list(measured.rounds[0][1])[5:]:
-        print(measured.line(f"  {other}", other))
+            print(timings.line(f"  {step}", step))
+        print(timings.line(phase, *steps))
+    for other in list(timings.rounds[0][1])[5:]:
+        print(timings.line(f"  {other}", other))
     peak_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / (
         1 << 10 if sys.platform != "darwin" else 1 << 20
     )

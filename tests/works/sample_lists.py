@@ -22,7 +22,7 @@ ROCKET = WorkRow("潮騒ロケット", kind=WorkKind.tv, published="2021")
 class WorksScenario:
     """The actors of a works test.
 
-    ``one`` and ``other`` have joined, ``asked`` has not answered its invitation, and the fourth member was
+    ``one`` and ``other`` have joined, ``asked`` has not answered its invitation, and ``stranger`` was
     never invited.
     """
 
@@ -37,6 +37,7 @@ class WorksScenario:
         return {"campaign_id": self.campaign_id, "member_id": act.member_id or ""}
 
     def fill(self, act: Actor, *rows: WorkRow, **kw) -> int:
+        """Replace the member's draft list with *rows*, or append them if ``add=True``."""
         return db.run(works.replace_rows, act, **self.scope(act), rows=rows, **kw)
 
     def submit(self, act: Actor, consent="public", **kw) -> works.SubmissionView:
@@ -52,11 +53,11 @@ class WorksScenario:
 
 def make_works_scenario() -> WorksScenario:
     members = [new_id() for _ in range(4)]
-    acts = [make_actor(*MEMBER_ROLES, member_id=member_id, at=AT) for member_id in members]
-    scenario = WorksScenario(new_id(), *acts, make_actor(Role.case_manager, at=AT))
+    actors = [make_actor(*MEMBER_ROLES, member_id=member_id, at=AT) for member_id in members]
+    scenario = WorksScenario(new_id(), *actors, make_actor(Role.case_manager, at=AT))
 
-    def rows(session, _act) -> None:
-        for act in (*acts, scenario.staff):
+    def insert_rows(session, _act) -> None:
+        for act in (*actors, scenario.staff):
             insert(session, "person", id=act.person_id)
         insert(
             session, "campaign", id=scenario.campaign_id, title={"en": "Case", "ja": "案件"}, addressee={"names": {"en": "X"}},
@@ -69,5 +70,5 @@ def make_works_scenario() -> WorksScenario:
                     session, "participation", campaign_id=scenario.campaign_id, member_id=member, state=state
                 )
 
-    db.run(rows, scenario.staff)
+    db.run(insert_rows, scenario.staff)
     return scenario

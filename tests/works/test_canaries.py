@@ -150,7 +150,7 @@ def _create_second_campaign(scenario: WorksScenario) -> str:
     """Create a campaign with the same participants."""
     campaign_id = new_id()
 
-    def rows(session, _act) -> None:
+    def insert_rows(session, _act) -> None:
         insert(
             session, "campaign", id=campaign_id, title={"en": "Vote", "ja": "投票"}, addressee={"names": {"en": "X"}}, summary={},
             order_rule="gojuon",
@@ -158,7 +158,7 @@ def _create_second_campaign(scenario: WorksScenario) -> str:
         for act in (scenario.one, scenario.other):
             insert(session, "participation", campaign_id=campaign_id, member_id=act.member_id, state="joined")
 
-    db.run(rows, scenario.staff)
+    db.run(insert_rows, scenario.staff)
     return campaign_id
 
 
@@ -192,17 +192,17 @@ def list_paths(site: CanarySite, method: str = "GET") -> set[str]:
     """Return every route's path for the test data, with an unknown ID where no such object exists."""
     adapter = site.app.url_map.bind("localhost")
     return {
-        adapter.build(rule.endpoint, _values(rule, {**place, "kind": kind}))
+        adapter.build(rule.endpoint, _values(rule, {**params, "kind": kind}))
         for rule in site.app.url_map.iter_rules()
         if method in (rule.methods or ()) and rule.endpoint not in {"static", *BY_TOKEN}
-        for place in site.places
+        for params in site.places
         for kind in (("csv", "xlsx", "json", "txt") if "kind" in rule.arguments else ("",))
     }
 
 
-def _values(rule: Rule, place: Mapping[str, str]) -> dict[str, str | int]:
-    given = {part: place.get(part, "0" * 32) for part in rule.arguments}
-    return {part: int(text[:4]) if f"int:{part}" in rule.rule else text for part, text in given.items()}
+def _values(rule: Rule, url_values: Mapping[str, str]) -> dict[str, str | int]:
+    values = {part: url_values.get(part, "0" * 32) for part in rule.arguments}
+    return {part: int(text[:4]) if f"int:{part}" in rule.rule else text for part, text in values.items()}
 
 
 def canaries_in_response(response: TestResponse) -> set[str]:
@@ -226,8 +226,8 @@ def crawl(site: CanarySite, client: ValidatingClient, *, works_only: bool = Fals
     for path in list_paths(site):
         if not works_only or "/works" in path or "/work/" in path:
             found[path] = canaries_in_response(client.get(path))
-    for place in site.places:
-        home = f"/campaigns/{place['campaign_id']}/works"
+    for params in site.places:
+        home = f"/campaigns/{params['campaign_id']}/works"
         for path in (f"{home}?q={SEARCHED}", f"/search?q={SEARCHED}", f"/search/suggest?q={SEARCHED}"):
             found[path] = canaries_in_response(client.get(path))
     return found
@@ -267,14 +267,16 @@ def test_post_responses_leak_no_works_data_to_other_member(site: CanarySite) -> 
     found = {}
     for path in list_paths(site, "POST"):
         if "/works" in path or "/work/" in path:
-            response = site.other.post(path, data={"csrf_token": _token(site), "version": "1", "key": "x"})
+            response = site.other.post(
+                path, data={"csrf_token": _get_csrf_token(site), "version": "1", "key": "x"}
+            )
             found[path] = canaries_in_response(response)
             assert response.status_code != 400, path  # the CSRF token was accepted
     assert len(found) > 20
     assert union_of(found) == set()
 
 
-def _token(site: CanarySite) -> str:
+def _get_csrf_token(site: CanarySite) -> str:
     home = f"/campaigns/{site.places[0]['campaign_id']}/works/rows/new"
     return (
         site.other.get(home).text.partition('name="csrf_token"')[2].partition('value="')[2].partition('"')[0]
@@ -284,13 +286,13 @@ def _token(site: CanarySite) -> str:
 def test_email_to_other_users_leaks_no_works_data(site: CanarySite) -> None:
     with db.get_database().read.connect() as connection:
         query = sa.text("SELECT email FROM person WHERE id = :id")
-        mine = connection.scalar(query, {"id": site.scenario.one.person_id})
+        owner_email = connection.scalar(query, {"id": site.scenario.one.person_id})
     mails: dict[bool, list[str]] = {True: [], False: []}
     for path in site.app.extensions["rensho-settings"].outbox_dir.glob("*.eml"):
         message = email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
         body = message.get_body(("plain",))
         assert body is not None
-        to_owner = f"To: @{mine}".encode() in path.read_bytes()  # the test address is not parseable
+        to_owner = f"To: @{owner_email}".encode() in path.read_bytes()  # the test address is not parseable
         mails[to_owner].append(f"{message['Subject']} {body.get_content()}")
     assert canaries_in_text(" ".join(mails[True])) == {"canaryreason"}
     assert mails[False]
@@ -299,8 +301,8 @@ def test_email_to_other_users_leaks_no_works_data(site: CanarySite) -> None:
 
 def test_audit_log_leaks_no_works_data(site: CanarySite) -> None:
     """Check entries, proofs and tiles. Even staff-only content has digests instead of text."""
-    now: Actor = system_actor(datetime.now(UTC))
-    db.run(log.sign_checkpoint, now, key=site.app.extensions["rensho-log-key"])
+    system: Actor = system_actor(datetime.now(UTC))
+    db.run(log.sign_checkpoint, system, key=site.app.extensions["rensho-log-key"])
     found = {
         path: canaries_in_text(data.decode("utf-8", "ignore"))
         for path, data in served(site.app, db.get_database())
@@ -316,12 +318,12 @@ def test_audit_log_leaks_no_works_data(site: CanarySite) -> None:
 
 
 def test_signing_page_shows_submission_number_digest_and_counts(site: CanarySite) -> None:
-    place = site.places[-1]
-    scope = {name: place[name] for name in ("campaign_id", "member_id")}
+    params = site.places[-1]
+    scope = {name: params[name] for name in ("campaign_id", "member_id")}
     submission = db.read(
         lambda session, _act: works.get_latest_submission(session, **scope), site.scenario.one
     )
-    html = site.owner.get(f"/rounds/{place['round_id']}/sign").text
+    html = site.owner.get(f"/rounds/{params['round_id']}/sign").text
     text = " ".join(text_of(page(html)).split())
     assert submission is not None
     assert f"Submission {submission.number}" in text

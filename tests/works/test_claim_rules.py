@@ -173,7 +173,7 @@ def test_share_excess_agrees_with_brute_force_sum(claims):
             and (not item.until or day <= item.until)
         )
 
-    slow = {
+    expected = {
         (right, territory)
         for right in WorkRight
         for territory in ("FR", "JP", "KR")
@@ -185,8 +185,8 @@ def test_share_excess_agrees_with_brute_force_sum(claims):
         for right in item.rights
         for territory in item.territories
     }
-    quick = {(r, p) for r, p in excess if p != WORLD}
-    assert quick | {(r, p) for r, w in excess if w == WORLD for p in ("FR", "JP", "KR")} == slow
+    by_country = {(r, p) for r, p in excess if p != WORLD}
+    assert by_country | {(r, p) for r, w in excess if w == WORLD for p in ("FR", "JP", "KR")} == expected
 
 
 @given(answers)

@@ -243,8 +243,8 @@ def test_export_page_offers_every_format_and_counts_omitted_works(app):
     scenario.fill(scenario.one, FOLDER, PAGE, NOT_RESERVED, NO_URL)
     client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     assert f"{home}/files" in client.get(home).text
-    offer = client.get(f"{home}/files")
-    text = text_of(page(offer.text))
+    response = client.get(f"{home}/files")
+    text = text_of(page(response.text))
     for expected in (
         "Includes 2 works",
         "1 work has an opt-out but no URL",
@@ -252,7 +252,7 @@ def test_export_page_offers_every_format_and_counts_omitted_works(app):
     ):
         assert expected in text
     for kind in exports.EXPORT_FORMATS:
-        assert f'href="{home}/works.{kind}"' in offer.text
+        assert f'href="{home}/works.{kind}"' in response.text
         file = client.get(f"{home}/works.{kind}")
         assert file.headers["Content-Disposition"].startswith("attachment; filename=")
         assert file.mimetype == exports.EXPORT_FORMATS[kind].mimetype
@@ -267,10 +267,10 @@ def test_export_page_explains_missing_tdmrep_when_nothing_is_reserved(app):
     staff = client_with_new_seat(app, scenario.staff)
     home = f"/campaigns/{scenario.campaign_id}/works/members/{scenario.one.member_id}"
     assert f"{home}/submissions/{submission.id}/files" in staff.get(home).text
-    offer = staff.get(f"{home}/submissions/{submission.id}/files")
-    assert f"{home}/submissions/{submission.id}.json" in offer.text
-    assert "tdmrep" not in offer.text
-    assert "There is nothing to export." in text_of(page(offer.text))
+    response = staff.get(f"{home}/submissions/{submission.id}/files")
+    assert f"{home}/submissions/{submission.id}.json" in response.text
+    assert "tdmrep" not in response.text
+    assert "There is nothing to export." in text_of(page(response.text))
     assert staff.get(f"{home}/submissions/{submission.id}.tdmrep").status_code == 409
     assert (
         client_with_new_seat(app, scenario.other).get(f"{home}/submissions/{submission.id}/files").status_code
@@ -288,9 +288,9 @@ def test_background_export_links_back_to_its_submission(app, monkeypatch):
     assert submit(staff, f"{path}.json", on=f"{path}/files").status_code == 303
     with db.get_database().read.connect() as connection:
         (onward,) = connection.scalars(sa.text("SELECT onward FROM errand"))
-    back = json.loads(onward)["path"]
-    assert urlsplit(back).query == f"submission={submission.id}"
-    assert staff.get(back).status_code == 200
+    return_url = json.loads(onward)["path"]
+    assert urlsplit(return_url).query == f"submission={submission.id}"
+    assert staff.get(return_url).status_code == 200
 
 
 def test_tdmrep_archive_entries_are_world_readable():

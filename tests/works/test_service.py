@@ -99,8 +99,8 @@ def test_confirming_upload_replaced_by_newer_file_is_rejected(scenario):
 
 def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
     scenario.fill(scenario.one, MIST)
-    digest = upload(scenario, scenario.one).id
-    db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=digest, add=True)
+    upload_id = upload(scenario, scenario.one).id
+    db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=upload_id, add=True)
     assert draft_titles(scenario, scenario.one) == [(1, "霧の灯台守"), (2, "Mist"), (3, "Salt")]
     scenario.fill(scenario.one, ROCKET)
     assert draft_titles(scenario, scenario.one) == [(1, "潮騒ロケット")]
@@ -260,7 +260,7 @@ def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
 def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
     submission = scenario.submit_works(scenario.one, MIST)
 
-    def seats(session, _act):
+    def add_seats(session, _act):
         for act, roles in (
             (scenario.one, ["contributor"]),
             (scenario.asked, ["viewer"]),
@@ -269,7 +269,7 @@ def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
             member = scenario.one.member_id if act is not scenario.other else act.member_id
             insert(session, "seat", person_id=act.person_id, member_id=member, roles=roles, title={})
 
-    db.run(seats, scenario.staff)
+    db.run(add_seats, scenario.staff)
     db.run(
         works.return_submission,
         scenario.staff,
@@ -373,10 +373,11 @@ def test_list_state_machine_allows_only_expected_transitions(old, new):
     assert (new in LIST_TRANSITIONS[old]) == ((old.value, new.value) in allowed)
 
 
-# --- access - --------------------------------------------------------------------------------------
+# --- access ----------------------------------------------------------------------------------------
 
 
 def operations(scenario, owner):
+    """Return each operation on *owner*'s list, by name, as a function of the actor who attempts it."""
     scope = scenario.scope(owner)
     return {
         "list": lambda act: db.read(works.get_works_list, act, **scope),

@@ -39,12 +39,12 @@ CSV = "題名,種別,始期,備考\n霧の灯台守,テレビ,平成26年,x\n潮
 
 
 def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
-    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
-    assert "No works yet." in page_text(member.get(home))
-    response = upload(member, home, CSV)
+    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    assert "No works yet." in page_text(client.get(home))
+    response = upload(client, home, CSV)
     assert response.status_code == 303
     assert response.headers["Location"].endswith("/works/preview")
-    preview = page_text(member.get(f"{home}/preview"))
+    preview = page_text(client.get(f"{home}/preview"))
     for expected in (
         "1 row has errors",
         "20x1",
@@ -54,23 +54,24 @@ def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
         "塩の道",
     ):
         assert expected in preview
-    assert "is awaiting your confirmation" in page_text(member.get(home))
-    assert "0 works" in page_text(member.get(home))
-    assert submit(member, f"{home}/confirm", on=f"{home}/preview", do="").status_code == 303
-    assert member.get(f"{home}/preview").status_code == 200
-    digest = re.search(r'name="shown"[^>]*value="([^"]+)"', member.get(f"{home}/preview").text).group(1)
+    assert "is awaiting your confirmation" in page_text(client.get(home))
+    assert "0 works" in page_text(client.get(home))
+    assert submit(client, f"{home}/confirm", on=f"{home}/preview", do="").status_code == 303
+    assert client.get(f"{home}/preview").status_code == 200
+    upload_id = re.search(r'name="shown"[^>]*value="([^"]+)"', client.get(f"{home}/preview").text).group(1)
     assert (
-        submit(member, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=digest).status_code == 303
+        submit(client, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=upload_id).status_code
+        == 303
     )
-    text = page_text(member.get(home))
+    text = page_text(client.get(home))
     assert "Your list now has 2 works." in text
     assert "塩の道" in text
-    assert member.get(f"{home}/preview").status_code == 404
+    assert client.get(f"{home}/preview").status_code == 404
 
     assert "1 uploaded row has errors." in text
-    row = f"{home}/mend/1"
-    assert "“20x1” is not a valid date." in page_text(member.get(row))
-    version = re.search(r'name="version"[^>]*value="(\d+)"', member.get(row).text).group(1)
+    row_url = f"{home}/mend/1"
+    assert "“20x1” is not a valid date." in page_text(client.get(row_url))
+    version = re.search(r'name="version"[^>]*value="(\d+)"', client.get(row_url).text).group(1)
     fields = {
         "title": "潮騒ロケット",
         "kind": "tv",
@@ -79,29 +80,29 @@ def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
         "consent": "",
         "identifiers": "ISBN 978-4-08-872509-4",
     }
-    bad = submit(member, row, version=version, **fields)
-    assert bad.status_code == 422
-    assert "incorrect check digit" in bad.text
-    assert "潮騒ロケット" in bad.text  # nothing typed is lost
+    rejected = submit(client, row_url, version=version, **fields)
+    assert rejected.status_code == 422
+    assert "incorrect check digit" in rejected.text
+    assert "潮騒ロケット" in rejected.text  # nothing typed is lost
     fields["identifiers"] = "ISBN 978-4-08-872509-3\nDOI 10.1000/x"
-    assert submit(member, row, version=version, **fields).status_code == 303
-    assert member.get(row).status_code == 404
-    assert "978-4-08-872509-3" in page_text(member.get(f"{home}?q=潮騒"))
-    edit = member.get(f"{home}/rows/3")
+    assert submit(client, row_url, version=version, **fields).status_code == 303
+    assert client.get(row_url).status_code == 404
+    assert "978-4-08-872509-3" in page_text(client.get(f"{home}?q=潮騒"))
+    edit = client.get(f"{home}/rows/3")
     assert "DOI 10.1000/x" in edit.text
     assert (
         submit(
-            member, f"{home}/rows/1/delete", on=f"{home}/rows/1", version=str(int(version) + 1)
+            client, f"{home}/rows/1/delete", on=f"{home}/rows/1", version=str(int(version) + 1)
         ).status_code
         == 303
     )
-    assert member.get(f"{home}/rows/1").status_code == 404
+    assert client.get(f"{home}/rows/1").status_code == 404
 
-    assert submit(member, f"{home}/submit", version="3").status_code == 422
-    form = member.get(f"{home}/submit").text
+    assert submit(client, f"{home}/submit", version="3").status_code == 422
+    form = client.get(f"{home}/submit").text
     version = re.search(r'name="version"[^>]*value="(\d+)"', form).group(1)
-    assert submit(member, f"{home}/submit", version=version, consent="public").status_code == 303
-    text = page_text(member.get(home))
+    assert submit(client, f"{home}/submit", version=version, consent="public").status_code == 303
+    text = page_text(client.get(home))
     assert "2 works submitted (submission 1)." in text
     assert "To edit it, ask the association" in text
     submission = scenario.list(scenario.one).submission
@@ -112,24 +113,24 @@ def test_bulk_accept_applies_to_all_selected_lists_or_none(app, scenario):
     """It is atomic so that a submission that was replaced in the meantime is reviewed first."""
     staff, home = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/works"
     submission_ids = []
-    for seat, work in ((scenario.one, MIST), (scenario.other, ROCKET)):
-        scenario.fill(seat, work)
-        submission_ids.append(scenario.submit(seat).id)
+    for act, work in ((scenario.one, MIST), (scenario.other, ROCKET)):
+        scenario.fill(act, work)
+        submission_ids.append(scenario.submit(act).id)
     assert staff.get(f"{home}?select=all").text.count('name="submission"') == 2
-    accepted = f"{home}/accept"
-    assert submit(staff, accepted, on=home, submission=[submission_ids[0], "0" * 32]).status_code == 404
+    accept_url = f"{home}/accept"
+    assert submit(staff, accept_url, on=home, submission=[submission_ids[0], "0" * 32]).status_code == 404
     assert "Accepted</span>" not in staff.get(home).text
-    assert submit(staff, accepted, on=home, submission=submission_ids).status_code == 303
-    after = staff.get(home).text
-    assert "2 works lists accepted." in after
-    assert after.count("Accepted</span>") == 2
-    assert 'name="submission"' not in after
-    assert submit(staff, accepted, on=home).status_code == 303
+    assert submit(staff, accept_url, on=home, submission=submission_ids).status_code == 303
+    html = staff.get(home).text
+    assert "2 works lists accepted." in html
+    assert html.count("Accepted</span>") == 2
+    assert 'name="submission"' not in html
+    assert submit(staff, accept_url, on=home).status_code == 303
     assert "Select at least one list." in staff.get(home).text
 
 
 def test_staff_can_return_and_accept_submission_from_review_page(app, scenario):
-    member, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
+    client, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
     home = f"/campaigns/{scenario.campaign_id}/works"
     review = f"{home}/members/{scenario.one.member_id}"
     assert "Not submitted" in page_text(staff.get(home))
@@ -145,7 +146,7 @@ def test_staff_can_return_and_accept_submission_from_review_page(app, scenario):
         submit(staff, f"{review}/return", on=review, submission=submission.id, reason="The year?").status_code
         == 303
     )
-    assert "The year?" in page_text(member.get(home))
+    assert "The year?" in page_text(client.get(home))
     scenario.fill(scenario.one, MIST, ROCKET)
     latest = scenario.submit(scenario.one)
     assert submit(staff, f"{review}/accept", on=review, submission=submission.id).status_code == 409
@@ -155,24 +156,24 @@ def test_staff_can_return_and_accept_submission_from_review_page(app, scenario):
     assert "Submission 1, 1 work" in text
     assert ROCKET.title not in page_text(staff.get(f"{review}?submission={submission.id}"))
     assert staff.get(f"{review}?submission={'0' * 32}").status_code == 404
-    assert submit(member, f"{review}/accept", on=home, submission=latest.id).status_code == 403
+    assert submit(client, f"{review}/accept", on=home, submission=latest.id).status_code == 403
 
 
 def test_downloaded_lists_can_be_reimported_and_are_private(app, scenario):
-    member, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
+    client, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
     home = f"/campaigns/{scenario.campaign_id}/works"
     rows = (WorkRow("=1+1", kind=WorkKind.tv), MIST)
     scenario.fill(scenario.one, *rows)
     for kind in ("csv", "xlsx"):
-        response = member.get(f"{home}/works.{kind}")
+        response = client.get(f"{home}/works.{kind}")
         assert response.headers["Content-Disposition"] == f'attachment; filename="works.{kind}"'
         assert [row.title for row in read_works_file(response.data).rows] == ["=1+1", MIST.title]
-    assert member.get(f"{home}/works.exe").status_code == 404
-    assert read_works_file(member.get("/works/template.csv").data + b"x,A\r\n").rows[0].title == "A"
+    assert client.get(f"{home}/works.exe").status_code == 404
+    assert read_works_file(client.get("/works/template.csv").data + b"x,A\r\n").rows[0].title == "A"
     submission = scenario.submit(scenario.one)
-    file = f"{home}/members/{scenario.one.member_id}/submissions/{submission.id}.csv"
-    assert [row.title for row in read_works_file(staff.get(file).data).rows] == ["=1+1", MIST.title]
-    assert client_with_new_seat(app, scenario.other).get(file).status_code == 404
+    file_url = f"{home}/members/{scenario.one.member_id}/submissions/{submission.id}.csv"
+    assert [row.title for row in read_works_file(staff.get(file_url).data).rows] == ["=1+1", MIST.title]
+    assert client_with_new_seat(app, scenario.other).get(file_url).status_code == 404
 
 
 @pytest.mark.parametrize(
@@ -185,8 +186,8 @@ def test_downloaded_lists_can_be_reimported_and_are_private(app, scenario):
 )
 def test_unreadable_upload_shows_error_and_leaves_list_unchanged(app, scenario, data, name, expected):
     scenario.fill(scenario.one, MIST)
-    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
-    response = upload(member, home, data, name)
+    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    response = upload(client, home, data, name)
     assert response.status_code == 422
     assert expected in text_of(page(response.text))
     assert MIST.title in response.text
@@ -194,12 +195,12 @@ def test_unreadable_upload_shows_error_and_leaves_list_unchanged(app, scenario, 
 
 
 def test_xlsx_upload_can_be_previewed_and_discarded(app, scenario):
-    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
-    assert upload(member, home, build_xlsx([["題名", "年"], ["霧", 2014.0]]), "作品.xlsx").status_code == 303
-    text = page_text(member.get(f"{home}/preview"))
+    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    assert upload(client, home, build_xlsx([["題名", "年"], ["霧", 2014.0]]), "作品.xlsx").status_code == 303
+    text = page_text(client.get(f"{home}/preview"))
     assert "2014" in text
     assert "作品.xlsx" in text
-    assert submit(member, f"{home}/confirm", on=f"{home}/preview", do="discard").status_code == 303
+    assert submit(client, f"{home}/confirm", on=f"{home}/preview", do="discard").status_code == 303
     assert scenario.list(scenario.one).upload is None
 
 
@@ -220,7 +221,7 @@ def test_no_page_shows_another_members_works(app, scenario):
     db.run(works.discard_upload, scenario.one, **scenario.scope(scenario.one))
     submission = scenario.submit(scenario.one)
     scenario.fill(scenario.other, ROCKET)
-    home, mine = f"/campaigns/{scenario.campaign_id}/works", f"members/{scenario.one.member_id}"
+    home, owner_path = f"/campaigns/{scenario.campaign_id}/works", f"members/{scenario.one.member_id}"
     paths = [
         "",
         "?q=canary",
@@ -230,9 +231,9 @@ def test_no_page_shows_another_members_works(app, scenario):
         "/submit",
         "/works.csv",
         "/claims",
-        f"/{mine}",
-        f"/{mine}?submission={submission.id}",
-        f"/{mine}/submissions/{submission.id}.csv",
+        f"/{owner_path}",
+        f"/{owner_path}?submission={submission.id}",
+        f"/{owner_path}/submissions/{submission.id}.csv",
         f"/members/{scenario.other.member_id}?submission={submission.id}",
         f"/members/{scenario.other.member_id}/submissions/{submission.id}.csv",
     ]
@@ -246,7 +247,7 @@ def test_no_page_shows_another_members_works(app, scenario):
             text = client.get(home + path).text.casefold()
             assert "canary" not in text.replace("q=canary", "").replace('value="canary"', ""), path
             assert "カナリア" not in text, path
-        assert client.get(f"{home}/{mine}").status_code == 404
+        assert client.get(f"{home}/{owner_path}").status_code == 404
         sheet = client.get(f"{home}/works.xlsx")
         assert sheet.status_code == 404 or b"anar" not in zipfile.ZipFile(io.BytesIO(sheet.data)).read(
             "xl/worksheets/sheet1.xml"
@@ -256,22 +257,22 @@ def test_no_page_shows_another_members_works(app, scenario):
 
 
 def test_works_page_query_count_is_independent_of_list_size(app, scenario):
-    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
 
-    def statements(query: str) -> int:
+    def count_queries(query: str) -> int:
         count: list[int] = []
         listener = lambda *_: count.append(1)  # noqa: E731
         sa.event.listen(db.get_database().read, "before_cursor_execute", listener)
-        assert member.get(home + query).status_code == 200
+        assert client.get(home + query).status_code == 200
         sa.event.remove(db.get_database().read, "before_cursor_execute", listener)
         return len(count)
 
     queries = ("", "?q=Work", "?sort=title&page=2", "?kind=tv")
     scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(60)))
-    statements("")  # warm the per-process caches
-    few = [statements(query) for query in queries]
+    count_queries("")  # warm the per-process caches
+    baseline = [count_queries(query) for query in queries]
     scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(2_000)))
-    assert [statements(query) for query in queries] == few
+    assert [count_queries(query) for query in queries] == baseline
 
 
 @pytest.mark.parametrize("is_statement", [False, True])
@@ -279,11 +280,11 @@ def test_import_and_duplicates_mention_recipients_only_for_a_letter(app, scenari
     if is_statement:
         statement = sa.update(Campaign).values(addressee={"names": {}})
         db.run(lambda session, _: session.execute(statement), scenario.staff)
-    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
-    upload(member, home, b"Title,Year,Listing\nMist,2014,recipients only\nMist,2014,public\nSalt,2015,maybe")
-    preview = member.get(f"{home}/preview").text
-    shown = re.search(r'name="shown"[^>]*value="([^"]+)"', preview)[1]
-    submit(member, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=shown)
-    for text in (preview, member.get(f"{home}/doubles").text):
+    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    upload(client, home, b"Title,Year,Listing\nMist,2014,recipients only\nMist,2014,public\nSalt,2015,maybe")
+    preview = client.get(f"{home}/preview").text
+    upload_id = re.search(r'name="shown"[^>]*value="([^"]+)"', preview)[1]
+    submit(client, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=upload_id)
+    for text in (preview, client.get(f"{home}/doubles").text):
         assert "Mist" in text
         assert ("Recipients only" in text) is not is_statement

@@ -66,16 +66,16 @@ def build_xlsx(*sheets: list[list[object]], hidden: tuple[int, ...] = ()) -> byt
     """Build a workbook as a spreadsheet program would write it."""
     out = io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True, "default_date_format": "yyyy-mm-dd"}) as book:
-        pages = [book.add_worksheet() for _ in sheets]
-        for number, (page, rows) in enumerate(zip(pages, sheets, strict=True)):
+        worksheets = [book.add_worksheet() for _ in sheets]
+        for number, (sheet, rows) in enumerate(zip(worksheets, sheets, strict=True)):
             for r, row in enumerate(rows):
                 for c, value in enumerate(row):
-                    page.write(r, c, value)
+                    sheet.write(r, c, value)
             if number in hidden:
-                page.hide()
+                sheet.hide()
         visible = next(n for n in range(len(sheets)) if n not in hidden)
-        pages[visible].activate()
-        pages[visible].set_first_sheet()
+        worksheets[visible].activate()
+        worksheets[visible].set_first_sheet()
     return out.getvalue()
 
 
@@ -120,7 +120,10 @@ def build_ods(
 
 
 def ods_sheet(*rows: list[str], name: str = "Works", about: str = "") -> str:
-    """Return an OpenDocument sheet's XML. Text that starts with ``<table:`` is used as raw cell XML."""
+    """Return an OpenDocument sheet's XML. Text that starts with ``<table:`` is used as raw cell XML.
+
+    *about* holds further XML attributes for the table element.
+    """
     return (
         f'<table:table table:name="{name}" {about}>'
         + "".join(f"<table:table-row>{''.join(map(ods_cell, texts))}</table:table-row>" for texts in rows)

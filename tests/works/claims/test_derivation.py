@@ -60,7 +60,7 @@ def random_work(rng):
 
 
 def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=None):
-    """Stand in for `derive_member_claims`, with the whole campaign and the other definition of "current"."""
+    """Reference for `derive_member_claims`: find the current lists independently and derive all claims."""
     joined = {
         p.member_id for p in service.campaigns.list_participants(session, campaign_id) if p.state == "joined"
     }
@@ -79,7 +79,7 @@ def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=No
 @pytest.mark.parametrize("seed", range(2))
 def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeypatch):
     rng = random.Random(seed)
-    acts = [add_member(scenario) for _ in range(6)]
+    actors = [add_member(scenario) for _ in range(6)]
     submissions = []
 
     def submit(act):
@@ -92,7 +92,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
             if choice:
                 db.run(works.answer_claims, act, **scenario.scope(act), keys=[claim.key], answer=choice)
 
-    def rule(_act):
+    def settle(_act):
         keys = [
             c.key for c in read(scenario, service.list_shared_claims) if c.claimant_ids and rng.random() < 0.4
         ]
@@ -104,7 +104,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
             keys=keys,
         )
 
-    def as_released(step):
+    def as_old_release(step):
         def run(act):
             with monkeypatch.context() as patch:
                 patch.setattr(decisions, "_index_decisions", lambda session, _added: session.flush())
@@ -123,13 +123,13 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         db.run(reopen_list, act, **scenario.scope(act))
 
     def merge(act):
-        acts.remove(act)
-        db.run(move_member, scenario.staff, twin_id=act.member_id, kept_id=acts[0].member_id)
-        if scenario.list(acts[0]).open:
-            scenario.submit(acts[0])
+        actors.remove(act)
+        db.run(move_member, scenario.staff, twin_id=act.member_id, kept_id=actors[0].member_id)
+        if scenario.list(actors[0]).open:
+            scenario.submit(actors[0])
 
     def leave(act):
-        acts.remove(act)
+        actors.remove(act)
         with db.transaction() as session:
             session.execute(
                 sa.text("UPDATE participation SET state = 'left' WHERE member_id = :id"),
@@ -138,23 +138,23 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
 
     def observe():
         return (
-            [own_claims(scenario, act) for act in everyone],
-            [read(scenario, works.count_open_claims, act.member_id) for act in everyone],
+            [own_claims(scenario, act) for act in all_actors],
+            [read(scenario, works.count_open_claims, act.member_id) for act in all_actors],
             [read(scenario, works.find_unowned_works, s.member_id, s.id) for s in submissions],
         )
 
-    everyone = list(acts)
-    for act in acts:
+    all_actors = list(actors)
+    for act in actors:
         submit(act)
     signed = {submission.member_id: submission.id for submission in submissions}
-    answer(acts[0])
+    answer(actors[0])
     basis = read(scenario, works.capture_schedule_basis, signed)
     frozen = read(scenario, works.build_works_schedule, signed, basis)
     steps = [
         *[answer] * 4,
-        as_released(answer),
-        rule,
-        as_released(rule),
+        as_old_release(answer),
+        settle,
+        as_old_release(settle),
         submit,
         submit,
         reopen,
@@ -162,7 +162,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         leave,
     ]
     for step in rng.sample(steps, len(steps)):
-        step(rng.choice(acts))
+        step(rng.choice(actors))
         observed = observe()
         with monkeypatch.context() as patch:
             patch.setattr(service, "derive_member_claims", derive_from_whole_campaign)
@@ -170,9 +170,9 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         unsettled = sum(not c.is_resolved for c in read(scenario, service.list_shared_claims))
         assert read(scenario, works.count_open_claims) == unsettled  # The stored count predates this step.
         open_count.refresh_claim_counts(scenario.staff)
-        with count_queries() as counted:
+        with count_queries() as queries:
             assert read(scenario, works.count_open_claims) == unsettled
-        assert counted.statements == 1
+        assert queries.statements == 1
     assert any(observed[0])
     assert read(scenario, works.build_works_schedule, signed, basis) == frozen
 
@@ -235,25 +235,25 @@ def test_the_cost_of_a_members_claims_does_not_grow_with_other_works(database, m
 
     def measure(size):
         scenario = make_works_scenario()
-        ours = [WorkRow(f"Ours {size} {n}") for n in range(3)]
-        theirs = [WorkRow(f"Theirs {size} {n}") for n in range(size * 10)]
-        scenario.submit_works(scenario.other, *ours, *theirs)
+        our_works = [WorkRow(f"Ours {size} {n}") for n in range(3)]
+        other_works = [WorkRow(f"Theirs {size} {n}") for n in range(size * 10)]
+        scenario.submit_works(scenario.other, *our_works, *other_works)
         for act in [add_member(scenario) for _ in range(size)]:
-            scenario.submit_works(act, *theirs)
+            scenario.submit_works(act, *other_works)
         db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
         submission = scenario.submit_works(
-            scenario.one, *ours, *(WorkRow(f"Unshared {size} {n}") for n in range(size * 50))
+            scenario.one, *our_works, *(WorkRow(f"Unshared {size} {n}") for n in range(size * 50))
         )
         keys = [claim.key for claim in own_claims(scenario, scenario.other)]
         db.run(works.mark_joint, scenario.other, **scenario.scope(scenario.other), keys=keys)
-        with count_sqlite_steps() as steps, count_queries() as counted:
+        with count_sqlite_steps() as steps, count_queries() as queries:
             assert read(scenario, works.count_open_claims, scenario.one.member_id) == 3
             assert db.read(_find_new_claims, scenario.staff, submission_id=submission.id)[1] == {
                 scenario.one.member_id: 3
             }
             keys = [claim.key for claim in own_claims(scenario, scenario.one)]
             assert db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 3
-        return counted, len(steps)
+        return queries, len(steps)
 
     (few, few_steps), (many, many_steps) = measure(1), measure(8)
     assert few == many

@@ -31,7 +31,7 @@ def scenario(database) -> WorksScenario:
     return make_works_scenario()
 
 
-# --- shared works ------- --------------------------------------------------------------------------
+# --- shared works ---------------------------------------------------------------------------------
 
 
 def schedule(scenario, *acts):
@@ -104,7 +104,7 @@ def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
 def test_schedule_names_only_signatories_as_owners(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
-    assert schedule(scenario, scenario.one) == ()  # the other claims it too, though it does not sign
+    assert schedule(scenario, scenario.one) == ()  # A non-signatory also claims the work.
     assert (
         len(
             db.read(
@@ -196,7 +196,7 @@ def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
         assert word not in text
 
 
-# --- members' answers -- ---------------------------------------------------------------------------
+# --- members' answers ------------------------------------------------------------------------------
 
 
 def claims_by_title(scenario, act):
@@ -252,8 +252,8 @@ def test_mark_joint_uses_listed_shares_and_preserves_explicit_answers(scenario):
 
 
 def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
-    mine = scenario.submit_works(scenario.one, MIST, ROCKET)
-    others = scenario.submit_works(scenario.other, ALSO_MIST)
+    own_list = scenario.submit_works(scenario.one, MIST, ROCKET)
+    other_list = scenario.submit_works(scenario.other, ALSO_MIST)
     answer_claims(scenario, scenario.one, NOT_OURS)
     assert (
         open_claims(scenario),
@@ -267,12 +267,14 @@ def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
     ]
     assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
     assert (
-        db.read(lambda s, _a: len(works.load_submission_rows(s, mine.id)), scenario.staff) == 2
+        db.read(lambda s, _a: len(works.load_submission_rows(s, own_list.id)), scenario.staff) == 2
     )  # as submitted
 
     # After the other list is returned, the work stays disclaimed and the member can still reclaim it.
     scope = scenario.scope(scenario.other)
-    db.run(works.return_submission, scenario.staff, **scope, submission_id=others.id, reason="Look again.")
+    db.run(
+        works.return_submission, scenario.staff, **scope, submission_id=other_list.id, reason="Look again."
+    )
     assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
     (claim,) = claims_by_title(scenario, scenario.one).values()
     assert (claim.row.title, claim.stands) == (MIST.title, MemberClaimStatus.given_up)
@@ -348,7 +350,7 @@ def test_disclaiming_a_work_does_not_affect_others_with_same_title(scenario):
     untitled = [WorkRow("無題", code=str(n), kind=WorkKind.photograph) for n in (1, 2, 3)]
     named = replace(untitled[0], title_en="Salt road")
     scenario.submit_works(scenario.one, named, *untitled[1:])
-    others = scenario.submit_works(scenario.other, WorkRow("Salt road", kind=WorkKind.photograph))
+    other_list = scenario.submit_works(scenario.other, WorkRow("Salt road", kind=WorkKind.photograph))
     assert answer_claims(scenario, scenario.one, NOT_OURS) == 1
     rows = schedule(scenario, scenario.one, scenario.other)
     assert [row.title for row in rows] == ["無題", "無題", "Salt road"]
@@ -356,7 +358,7 @@ def test_disclaiming_a_work_does_not_affect_others_with_same_title(scenario):
         works.return_submission,
         scenario.staff,
         **scenario.scope(scenario.other),
-        submission_id=others.id,
+        submission_id=other_list.id,
         reason="Again.",
     )
     assert len(schedule(scenario, scenario.one)) == 2
@@ -410,7 +412,7 @@ def test_share_change_limit_holds_under_concurrent_requests(scenario):
     assert Counter(map(type, results)) == {int: 5, Conflict: 7}
 
 
-# --- staff rulings ---- ----------------------------------------------------------------------------
+# --- staff rulings ---------------------------------------------------------------------------------
 
 
 def test_staff_can_assign_and_revise_owners_of_a_claim(scenario):
@@ -570,24 +572,24 @@ def test_claim_pages_reveal_nothing_about_the_other_member(app):
     home = f"/campaigns/{scenario.campaign_id}/works"
     claims = f"{home}/claims"
     key = re.search(r'name="key" value="(\w+)"', member_client.get(claims).text)[1]
-    title = f"{claims}/{key}"
+    detail = f"{claims}/{key}"
     pages = [
         member_client.get(page).text
-        for page in (home, claims, title, f"/campaigns/{scenario.campaign_id}/steps")
+        for page in (home, claims, detail, f"/campaigns/{scenario.campaign_id}/steps")
     ]
     assert "Another member has also listed this work." in pages[2]
 
     def answer(client, **fields):
-        return submit(client, f"{title}/answer", on=title, **fields)
+        return submit(client, f"{detail}/answer", on=detail, **fields)
 
     assert answer(other, whose="joint", share="37 %", territories="JP, KR").status_code == 303
-    pages += [member_client.get(claims).text, member_client.get(title).text]
+    pages += [member_client.get(claims).text, member_client.get(detail).text]
     invalid = answer(member_client, whose="joint", share="lots", territories="Atlantis")
     assert invalid.status_code == 422
     assert "recognise the country “Atlantis”" in invalid.text
     assert "is not a valid share" in invalid.text
     assert answer(member_client, whose="joint", share="2/3", rights="adaptation").status_code == 303
-    pages += [invalid.text, member_client.get(claims).text, member_client.get(title).text]
+    pages += [invalid.text, member_client.get(claims).text, member_client.get(detail).text]
     assert "The declared shares add up to more than 100%." in pages[-1]
     assert "South Korea" not in pages[-1]  # the other member's territories stay hidden
     staff_page = staff.get(claims).text
@@ -600,19 +602,19 @@ def test_claim_pages_reveal_nothing_about_the_other_member(app):
     rejected = submit(staff, f"{claims}/settle", on=claims, **form | {"owner": []}, reason="x")
     assert rejected.status_code == 422
     boxes = re.findall(r'type="checkbox" name="(?:key|owner)"[^>]*?( checked)?>', rejected.text)
-    assert [bool(box) for box in boxes] == [True, False, False]  # as they were sent
+    assert [bool(box) for box in boxes] == [True, False, False]  # The checkboxes keep their submitted state.
     assert answer(member_client, whose="joint", share="1/2").status_code == 303
     assert submit(staff, f"{claims}/settle", on=claims, **form, reason="Canary reason").status_code == 409
     form["shown"] = re.findall(r'name="shown" value="([^"]+)"', staff.get(claims).text)
     assert submit(staff, f"{claims}/settle", on=claims, **form, reason="Canary reason").status_code == 303
-    pages += [member_client.get(page).text for page in (home, claims, title, f"{home}/works.csv")]
+    pages += [member_client.get(page).text for page in (home, claims, detail, f"{home}/works.csv")]
     assert "Jointly owned" in pages[-3]
-    member = scenario.other.member_id
+    other_id = scenario.other.member_id
     for text in pages:
-        for hidden in ("canary", "misty", member, f"member {member[-4:]}", "37%", "37/100", "37 %"):
+        for hidden in ("canary", "misty", other_id, f"member {other_id[-4:]}", "37%", "37/100", "37 %"):
             assert hidden not in text.casefold(), hidden
     assert other.get(f"{claims}/{'0' * 64}").status_code == 404
-    assert client_with_new_seat(app, scenario.asked).get(title).status_code == 404
+    assert client_with_new_seat(app, scenario.asked).get(detail).status_code == 404
 
 
 def test_claims_can_be_answered_in_bulk(app):
@@ -620,12 +622,12 @@ def test_claims_can_be_answered_in_bulk(app):
     scenario.submit_works(scenario.one, MIST, ROCKET)
     scenario.submit_works(scenario.other, ALSO_MIST, ROCKET)
     claims = f"/campaigns/{scenario.campaign_id}/works/claims"
-    for act, do, left in ((scenario.one, "joint", 1), (scenario.other, "none", 0)):
+    for act, action, remaining in ((scenario.one, "joint", 1), (scenario.other, "none", 0)):
         client = client_with_new_seat(app, act)
         text = client.get(f"{claims}?all=1&page=7").text
         keys = re.findall(r'name="key" value="(\w+)"[^>]* checked', text)
-        assert submit(client, f"{claims}/mark", on=claims, key=keys, do=do).status_code == 303
-        assert (len(keys), bool(open_claims(scenario))) == (2, bool(left))
+        assert submit(client, f"{claims}/mark", on=claims, key=keys, do=action).status_code == 303
+        assert (len(keys), bool(open_claims(scenario))) == (2, bool(remaining))
     assert [row.owners for row in schedule(scenario, scenario.one, scenario.other)] == [
         (scenario.one.member_id,)
     ] * 2
@@ -659,12 +661,12 @@ def test_real_lists_yield_40_claims_and_2030_scheduled_works(scenario, shared_da
         submitted[scope["member_id"]] = db.run(works.submit_list, system, **scope, consent="public").id
     assert open_claims(scenario) == 40
 
-    def listed(session, _act):
+    def build_schedule(session, _act):
         return works.build_works_schedule(session, scenario.campaign_id, submitted)
 
-    assert len(db.read(listed, system)) == 1990
+    assert len(db.read(build_schedule, system)) == 1990
     assert db.run(works.settle_claims, system, campaign_id=scenario.campaign_id, reason="Rehearsal") == 40
-    rows = db.read(listed, system)
+    rows = db.read(build_schedule, system)
     assert len(rows) == 2030
     assert sum(len(row.owners) == 2 for row in rows) == 40
     assert sum(len(row.owners) for row in rows) == 2070

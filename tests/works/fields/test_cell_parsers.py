@@ -96,7 +96,7 @@ def test_check_and_cross_marks_parse_as_public_and_withheld():
 
 
 @pytest.mark.parametrize("text", ["-", "未定", "△", "x", "1", "公開×", "yes?", "≠public"])
-def test_unclear_consent_is_never_guessed(text):
+def test_ambiguous_listing_cell_is_rejected(text):
     with pytest.raises(CellError):
         parsers.parse_listing(text)
 

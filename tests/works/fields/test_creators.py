@@ -55,7 +55,7 @@ def test_role_author_is_not_mistaken_for_a_heading():
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_new_fields_survive_export_and_import(language):
+def test_creators_asin_and_registration_number_survive_export_and_import(language):
     numbers = tuple(map(parse_prefixed_identifier, ["ASIN B00EXAMPLE", "著作権登録番号 第12345号の1"]))
     row = WorkRow("Mist", creators=("=Ann", "A | B; C", "花、月", "Doe, J."), identifiers=numbers, line=2)
     assert list(read_works_file(write_csv([row], language)).rows) == [row]
@@ -89,7 +89,7 @@ def test_invalid_asin_or_registration_number_is_rejected(scheme, text):
         parse_identifier(scheme, text)
 
 
-def test_works_registered_together_are_not_duplicates():
+def test_works_sharing_a_registration_number_are_not_duplicates():
     rows = read("Title,Copyright registration number\nMist,SR 123-456\nSalt,SR 123-456").rows
     assert rows[0].identifiers == rows[1].identifiers != ()
     assert find_repeated_rows(rows) == ()
@@ -101,7 +101,7 @@ def test_merging_duplicates_keeps_the_creators_of_both():
 
 
 @pytest.mark.parametrize(("current", "printed"), [(("Pen Name",), ()), (("Ann", "Bo"), ("Ann",))])
-def test_creator_changed_after_signing_is_neither_added_nor_kept(current, printed):
+def test_only_creators_in_both_signed_and_current_row_are_printed(current, printed):
     signed = WorkRow("Mist", creators=("Ann",), consent=WorkListing.public)
     assert (
         restrict_work(signed, _compare_works(signed, replace(signed, creators=current))).creators == printed

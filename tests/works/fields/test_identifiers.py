@@ -105,9 +105,9 @@ def test_identifier_error_distinguishes_format_from_check_digit():
 
 @pytest.mark.parametrize(("scheme", "text", "value", "checked"), VALID)
 def test_identifier_normalization_is_idempotent(scheme, text, value, checked):
-    once = parse_identifier(scheme, text)
-    assert parse_identifier(scheme, once.value) == once
-    assert parse_prefixed_identifier(str(once)) == once
+    parsed = parse_identifier(scheme, text)
+    assert parse_identifier(scheme, parsed.value) == parsed
+    assert parse_prefixed_identifier(str(parsed)) == parsed
 
 
 INFORMAL_SPELLINGS = [

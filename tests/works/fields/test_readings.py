@@ -152,10 +152,10 @@ def test_readings_page_lists_fifty_works_and_saves_entries(app):
         client, f"{home}/readings", on=f"{home}/readings", version=version, **{"work-1": "ウミ", "work-2": ""}
     )
     assert saved.headers["Location"] == f"{home}/readings"
-    again = client.get(f"{home}/readings")
-    assert "1 phonetic title saved." in text_of(page(again.text))
-    assert 'name="work-1"' not in again.text
-    assert 'name="work-2"' in again.text
+    reloaded = client.get(f"{home}/readings")
+    assert "1 phonetic title saved." in text_of(page(reloaded.text))
+    assert 'name="work-1"' not in reloaded.text
+    assert 'name="work-2"' in reloaded.text
     assert draft_rows(scenario)[0].reading == "ウミ"
     stale = submit(client, f"{home}/readings", on=f"{home}/readings", version=version, **{"work-2": "ミチ"})
     assert stale.status_code == 422

@@ -243,12 +243,12 @@ def cost(monkeypatch):
     child_peaks = []
     run = subprocess.run
 
-    def watched(*args, **options):
+    def run_and_record(*args, **options):
         process = run(*args, **options)
         child_peaks.append(_kilobytes(process.stderr.decode(), "VmHWM") - IDLE_MEMORY_KB)
         return process
 
-    monkeypatch.setattr(workbook_reader.subprocess, "run", watched)
+    monkeypatch.setattr(workbook_reader.subprocess, "run", run_and_record)
 
     def measure(read):
         Path("/proc/self/clear_refs").write_text("5")  # reset the peak
@@ -299,12 +299,12 @@ def test_bad_file_is_rejected_with_reason_within_resource_limits(case, cost):
 @pytest.mark.asvs("5.2.1", "15.2.2")
 def test_sandbox_limits_contain_workbook_that_evades_size_check(monkeypatch):
     """With the size check disabled, only the child process dies and the caller gets an error message."""
-    blind = "from sandbox.main import main; from sandbox.sheet_bounds import SheetExtent; SheetExtent.scan_chunk = lambda *_: None;"
+    bootstrap = "from sandbox.main import main; from sandbox.sheet_bounds import SheetExtent; SheetExtent.scan_chunk = lambda *_: None;"
     assert "from sandbox.main import main;" in workbook_reader.SANDBOX_BOOTSTRAP
     monkeypatch.setattr(
         workbook_reader,
         "SANDBOX_BOOTSTRAP",
-        workbook_reader.SANDBOX_BOOTSTRAP.replace("from sandbox.main import main;", blind),
+        workbook_reader.SANDBOX_BOOTSTRAP.replace("from sandbox.main import main;", bootstrap),
     )
     with pytest.raises(ReadError, match="too large to read"):
         read_works_file(build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("XFD1048576", "x")}</row>'))

@@ -1,4 +1,4 @@
-"""Column-level decisions in a works list, and which bad cells keep their row."""
+"""Column-level decisions in a works list, and which invalid cells are warnings, not row errors."""
 
 from fractions import Fraction
 
@@ -122,7 +122,7 @@ def test_questions_are_limited_to_the_most_frequent_words():
     assert "zq39" in str(questions[0].prompt)
 
 
-def test_date_order_comes_from_the_column_or_the_member():
+def test_date_order_is_inferred_from_column_or_prompted():
     assert values(read_column("Year", "3/4/2001", "25/4/2001"), "published") == ["2001-04-03", "2001-04-25"]
     undecided = read_column("Year", "3/4/2001", "5/6/2002")
     assert (values(undecided, "published"), len(undecided.report.questions)) == (["", ""], 1)
@@ -149,7 +149,7 @@ def test_ditto_marks_repeat_the_cell_above():
     assert (values(result, "consent"), result.report.questions) == (["withheld"] * 3, ())
 
 
-def test_placeholders_are_empty_but_titles_are_not():
+def test_placeholders_are_read_as_empty_unless_they_are_real_titles():
     assert values(read_column("Your code", "-", "N/A", "c1"), "code") == ["", "", "c1"]
     result = read_column("English title", "N/A", "Unknown")
     assert values(result, "title_en") == ["", "Unknown"]
@@ -159,7 +159,7 @@ def test_placeholders_are_empty_but_titles_are_not():
     assert values(exported, "title") == values(exported, "title_en") == titles
 
 
-def test_titles_that_are_years_outrank_a_vague_heading():
+def test_title_column_of_years_is_preferred_to_name_column():
     assert values(read("Title,Name\n1984,Ann\n2046,Ben\n"), "title") == ["1984", "2046"]
 
 
@@ -174,6 +174,7 @@ def test_link_text_is_read_as_its_target():
 
 
 def update(old, new):
+    """Match the works in CSV text *new* against those in *old*, as a second import does."""
     existing, result = read(old).rows, read(new)
     numbers = range(1, len(existing) + 1)
     return match_imported_works(existing, numbers, result.rows, result.fields, result.ignored_cells)
@@ -216,8 +217,8 @@ def test_mapping_helpers_detect_header_and_guess_columns():
     )
     columns = [["Fog", "Haze"], ["https://c.example/1", "https://c.example/2"]]
     assert guess_headerless_mapping(columns).columns == (WorkField.title_main, WorkField.url)
-    named = ColumnMapping(-1, ("", ""), (WorkField.title_en, None))
-    assert guess_columns(named, columns, frozenset({1})) == named
+    mapping = ColumnMapping(-1, ("", ""), (WorkField.title_en, None))
+    assert guess_columns(mapping, columns, frozenset({1})) == mapping
 
 
 @pytest.mark.parametrize(

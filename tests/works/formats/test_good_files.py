@@ -390,6 +390,7 @@ COVERED = "<table:covered-table-cell/>"
 
 
 def spanning(text, down, right):
+    """Return an ODS cell that spans *down* rows and *right* columns."""
     return (
         f'<table:table-cell table:number-rows-spanned="{down}" table:number-columns-spanned="{right}">'
         f"<text:p>{text}</text:p></table:table-cell>"
@@ -432,12 +433,12 @@ def test_ods_with_many_rows_is_not_a_small_file():
 
 def test_ods_merged_repeated_and_zero_padded_cells_are_read():
     number = '<table:table-cell office:value-type="float" office:value="12"><text:p>0012</text:p></table:table-cell>'
-    twice = '<table:table-cell table:number-columns-repeated="2" office:value-type="string"><text:p>霧<text:s/>の</text:p><text:p>守</text:p></table:table-cell>'
+    repeated_cell = '<table:table-cell table:number-columns-repeated="2" office:value-type="string"><text:p>霧<text:s/>の</text:p><text:p>守</text:p></table:table-cell>'
     data = build_ods(
         ods_sheet(
             ["作品番号", "題名", "英題", "種別"],
-            [number, twice, spanning("漫画", 2, 1)],
-            [number, twice, COVERED],
+            [number, repeated_cell, spanning("漫画", 2, 1)],
+            [number, repeated_cell, COVERED],
         )
     )
     assert_reads_as(

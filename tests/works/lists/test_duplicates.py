@@ -54,12 +54,13 @@ def draft_rows(scenario):
 
 
 def decide(scenario, use_case, first, second, act=None, shown=None):
+    """Run a duplicate decision on two row numbers; *shown* defaults to the list's current version."""
     scope = scenario.scope(scenario.one)
     shown = scenario.list(scenario.one).version if shown is None else shown
     db.run(use_case, act or scenario.one, **scope, first=first, second=second, shown=shown)
 
 
-# --- merging rows ----- ----------------------------------------------------------------------------
+# --- merging rows ----------------------------------------------------------------------------------
 
 
 def test_merged_row_prefers_first_row_and_fills_gaps_from_second():
@@ -235,20 +236,22 @@ def test_duplicates_page_compares_merges_and_separates_pairs(app):
     assert (
         submit(client, f"{home}/doubles", first="3", second="4", version=version, do="two").status_code == 409
     )
-    now = str(int(version) + 1)
-    assert submit(client, f"{home}/undo", on=f"{home}/doubles", version=now).status_code == 303
+    latest = str(int(version) + 1)
+    assert submit(client, f"{home}/undo", on=f"{home}/doubles", version=latest).status_code == 303
     assert "same ISBN" in page_text(client.get(f"{home}/doubles"))
-    response = submit(client, f"{home}/doubles", first="3", second="4", version=str(int(now) + 1), do="two")
+    response = submit(
+        client, f"{home}/doubles", first="3", second="4", version=str(int(latest) + 1), do="two"
+    )
     assert response.status_code == 303
     text = client.get(f"{home}/doubles").text
     assert "same title, type and year" not in text
-    back = dict(
+    undo_form = dict(
         re.findall(r'name="(first|second|version|do)" value="(\w+)"', text.split("Both works kept.")[1])[:4]
     )
-    assert back["do"] == "ask"
-    assert submit(client, f"{home}/doubles", **back).status_code == 303
+    assert undo_form["do"] == "ask"
+    assert submit(client, f"{home}/doubles", **undo_form).status_code == 303
     assert "same title, type and year" in page_text(client.get(f"{home}/doubles"))
-    assert submit(client, f"{home}/doubles", first="x", second="4", version=now).status_code == 404
+    assert submit(client, f"{home}/doubles", first="x", second="4", version=latest).status_code == 404
 
 
 def test_duplicates_page_starts_background_scan_for_long_list(app, monkeypatch):

@@ -12,6 +12,7 @@ from tests.works.workbooks import build_xlsx
 
 @pytest.fixture
 def member(app):
+    """Return the works list page of a signed-in member."""
     return WorksListPage(app, make_works_scenario())
 
 

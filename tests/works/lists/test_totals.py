@@ -80,13 +80,13 @@ def test_submission_totals_are_computed_when_not_stored(scenario):
 
 
 def test_the_migration_stores_the_totals_of_existing_lists(scenario):
-    def stored():
+    def read_totals():
         with db.transaction() as session:
             queries = ("totals, totals_version FROM works_list", "* FROM works_submission_totals")
             return [session.execute(sa.text(f"SELECT {query}")).all() for query in queries]
 
     scenario.submit_works(scenario.one, MIST, MIST)
-    before = stored()
+    before = read_totals()
     execute(
         "CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)",
         "INSERT INTO alembic_version VALUES ('0059')",
@@ -94,7 +94,7 @@ def test_the_migration_stores_the_totals_of_existing_lists(scenario):
     drop_limit_triggers(db.get_database())
     db.run_migrations(db.get_database(), "0058", down=True)
     db.run_migrations(db.get_database(), "0059")
-    assert stored() == before
+    assert read_totals() == before
 
 
 def test_reading_a_page_and_the_totals_does_not_grow_with_the_list(scenario):

@@ -72,6 +72,7 @@ class WorksListPage:
 
 @pytest.fixture
 def member(app, scenario):
+    """Return the works list page of a signed-in member."""
     return WorksListPage(app, scenario)
 
 
@@ -82,9 +83,9 @@ def test_corrected_column_mapping_is_saved_for_next_upload(member):
     assert member.post_preview("/read", head="0").status_code == 303
     assert [row.title for row in member.preview().sample] == ["霧", "潮騒"]
     assert "Best guess" in member.page_text("/preview")
-    twice = member.post_preview("/read", head="0", **{"column-0": "title", "column-1": "title"})
-    assert twice.status_code == 422
-    assert "for one column only" in twice.text
+    rejected = member.post_preview("/read", head="0", **{"column-0": "title", "column-1": "title"})
+    assert rejected.status_code == 422
+    assert "for one column only" in rejected.text
     assert (
         member.post_preview("/read", head="0", **{"column-0": "title", "column-1": "code"}).status_code == 303
     )
@@ -291,9 +292,9 @@ def test_ignored_column_is_not_guessed_again_on_next_upload(member):
 
 def test_row_with_extra_cell_stays_invalid_in_error_report(member):
     member.upload(b"Title,English title,Code\nHello, World,X,c1\nA,B,c2\n")
-    again = read_works_file(member.client.get(f"{member.home}/remarks").data)
-    assert [row.title for row in again.rows] == ["A"]
-    assert again.left_out == 1
+    reread = read_works_file(member.client.get(f"{member.home}/remarks").data)
+    assert [row.title for row in reread.rows] == ["A"]
+    assert reread.left_out == 1
 
 
 def test_removing_invalid_rows_can_be_undone(member):
@@ -321,8 +322,8 @@ def test_error_report_is_the_uploaded_file_with_problems_column(member):
     assert "20x1" in lines[1]
     assert "incorrect check digit" in lines[1]
     assert lines[2] == ",雲,映画,2013,,"
-    again = read_works_file(response.data)
-    assert [row.title for row in again.rows] == ["雲"]
+    reread = read_works_file(response.data)
+    assert [row.title for row in reread.rows] == ["雲"]
     member.upload(build_xlsx([["Title", "Rights from"], ["Fog", "20x1"], ["A", 2001]]), "works.xlsx")
     response = member.client.get(f"{member.home}/remarks")
     assert response.mimetype.endswith("spreadsheetml.sheet")
@@ -331,20 +332,20 @@ def test_error_report_is_the_uploaded_file_with_problems_column(member):
 
 def test_worker_reads_large_upload_and_builds_its_error_report(app, member, monkeypatch):
     monkeypatch.setattr("portal.works.formats.spreadsheet.SMALL_ROWS", 2)
-    work = app.extensions["rensho-worker"]().drain
+    run_jobs = app.extensions["rensho-worker"]().drain
     member.upload(CSV_WITH_ERRORS.encode())
-    work(datetime.now(UTC))
+    run_jobs(datetime.now(UTC))
     assert member.preview().problem_count == 4
     assert member.client.get(f"{member.home}/remarks").status_code == 303  # too slow for a GET
     assert submit(member.client, f"{member.home}/remarks", on=f"{member.home}/preview").status_code == 303
-    work(datetime.now(UTC))
-    (done,) = [task for task in db.read(tasks.list_own_tasks, member.scenario.one) if task.file]
-    response = member.client.get(f"/work/{done.id}/file")
+    run_jobs(datetime.now(UTC))
+    (report_task,) = [task for task in db.read(tasks.list_own_tasks, member.scenario.one) if task.file]
+    response = member.client.get(f"/work/{report_task.id}/file")
     assert "20x1" in response.data.decode("utf-8-sig").splitlines()[1]
     assert [row.title for row in read_works_file(response.data).rows] == ["雲"]
 
 
-def test_a_warning_keeps_the_listed_value_and_is_in_the_error_report(member):
+def test_invalid_optional_cell_is_reported_and_keeps_the_existing_value(member):
     member.scenario.fill(member.scenario.one, WorkRow("霧", kind=WorkKind.tv, published="2011"))
     member.upload("題名,種別,年\n霧,テレビ,20x1\n".encode())
     assert "is not a valid date" in member.client.get(f"{member.home}/remarks").text
@@ -370,10 +371,10 @@ def test_an_upload_stored_without_a_report_still_opens(member):
 
 def test_confirming_superseded_upload_of_same_file_is_rejected(member):
     member.upload(b"Title\nA\n")
-    old = member.preview().upload.id
+    first_id = member.preview().upload.id
     member.upload(b"Title\nA\n")
     with pytest.raises(StaleDataError):
-        db.run(works.confirm_upload, member.scenario.one, **member.scope(), shown=old)
+        db.run(works.confirm_upload, member.scenario.one, **member.scope(), shown=first_id)
 
 
 def test_columns_without_known_headings_are_guessed_from_values():
@@ -385,9 +386,9 @@ def test_columns_without_known_headings_are_guessed_from_values():
         ("霧の灯台守", "2014-10-02", 1),
         ("雲の駅", "2019-03-01", 1),
     ]
-    named = read_works_file("題名,x\n霧,9784088725093\n雲,9784063842760\n".encode())
-    assert named.mapping.guessed == {1}
-    assert named.rows[0].identifiers[0].scheme.value == "isbn"
+    with_header = read_works_file("題名,x\n霧,9784088725093\n雲,9784063842760\n".encode())
+    assert with_header.mapping.guessed == {1}
+    assert with_header.rows[0].identifiers[0].scheme.value == "isbn"
     explicit = read_works_file(
         b"Title,Note\nA,B\n", wanted=WorksImportOptions(columns={0: None, 1: WorkField.title_main})
     )

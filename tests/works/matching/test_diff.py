@@ -49,8 +49,8 @@ def test_imported_work_is_matched_by_code_then_identifier_then_title(new, target
 
 
 def test_work_is_matched_once_and_ambiguous_code_matches_nothing():
-    twice = [WorkRow("A", code="x"), WorkRow("B", code="x")]
-    assert match(twice, [WorkRow("C", code="x")])[0] == (None,)
+    same_code = [WorkRow("A", code="x"), WorkRow("B", code="x")]
+    assert match(same_code, [WorkRow("C", code="x")])[0] == (None,)
     assert match([MIST], [MIST, MIST])[:2] == ((1, None), (True, False))
 
 
@@ -75,9 +75,9 @@ def test_isbn_column_leaves_other_identifier_schemes_unchanged():
 def test_match_by_title_alone_updates_only_an_unambiguous_work():
     columns = (WorkField.title_main,)
     assert match([MIST], [WorkRow("霧")], *columns)[0] == (1,)
-    two = [MIST, WorkRow("霧", kind=WorkKind.film)]
-    assert match(two, [WorkRow("霧")], *columns)[:2] == ((1,), (True,))  # the row changes neither
-    assert match(two, [WorkRow("霧", published="2020")], *columns, WorkField.published)[0] == (None,)
+    namesakes = [MIST, WorkRow("霧", kind=WorkKind.film)]
+    assert match(namesakes, [WorkRow("霧")], *columns)[:2] == ((1,), (True,))  # the row changes neither
+    assert match(namesakes, [WorkRow("霧", published="2020")], *columns, WorkField.published)[0] == (None,)
 
 
 def test_works_sharing_a_url_are_matched_by_title():

@@ -163,17 +163,17 @@ def test_rows_within_one_list_are_repeats_rather_than_shared_works():
 
 
 def test_seasons_that_share_a_title_have_distinct_keys():
-    """One key for both would lose the second from a letter, and one answer would count for both."""
-    for other in ("Fog", "Mist"):  # with "Fog", only 霧 is common to both lists
-        both = [
+    """With a single key, a letter would omit the second season and one answer would apply to both."""
+    for other_title in ("Fog", "Mist"):  # with "Fog", only 霧 is common to both lists
+        seasons = [
             [WorkRow("霧", title_en=f"{name} Season {n}", kind=WorkKind.tv, published="2019") for n in (1, 2)]
-            for name in ("Mist", other)
+            for name in ("Mist", other_title)
         ]
-        shared_works = find_shared_works(lists(a=both[0], b=both[1]))
+        shared_works = find_shared_works(lists(a=seasons[0], b=seasons[1]))
         assert [[item.number for item in s.rows] for s in shared_works] == [[1, 1], [2, 2]]
         assert len({s.key for s in shared_works}) == 2
-    alone = find_shared_works(lists(a=both[0][1:], b=both[1]))
-    assert alone[0].key == shared_works[1].key  # whether the first is listed or not
+    second_only = find_shared_works(lists(a=seasons[0][1:], b=seasons[1]))
+    assert second_only[0].key == shared_works[1].key  # whether the first is listed or not
 
 
 def test_url_shared_by_many_works_is_not_a_match_key():
@@ -243,8 +243,8 @@ def test_find_repeated_rows_agrees_with_naive_implementation(works):
     first = {}
     for index, row in enumerate(works):
         earlier = sorted({first[key] for key in get_match_keys(row) if key in first})
-        same = [at for at in earlier if not are_certainly_different(works[at], row)]
-        expected += [(at, index) for at in same[:1]]
+        matches = [other for other in earlier if not are_certainly_different(works[other], row)]
+        expected += [(other, index) for other in matches[:1]]
         for key in get_match_keys(row):
             first.setdefault(key, index)
     assert find_repeated_rows(WorkColumns.from_rows(works)) == tuple(expected)
@@ -258,8 +258,8 @@ def test_title_shared_by_many_works_is_not_a_match_key():
     assert find_shared_works(lists(a=untitled[4:], b=untitled[4:]))
     shared_works = find_shared_works(lists(a=untitled, b=untitled))
     assert [[item.number for item in s.rows] for s in shared_works] == [[4, 4]]
-    kept = list(drop_common_keys(build_match_keys(WorkColumns.from_rows(untitled))))
-    assert [len(keys) for keys in kept] == [0, 0, 0, 1] + [0] * (MAX_ROWS_PER_TITLE - 3)
+    usable_keys = list(drop_common_keys(build_match_keys(WorkColumns.from_rows(untitled))))
+    assert [len(keys) for keys in usable_keys] == [0, 0, 0, 1] + [0] * (MAX_ROWS_PER_TITLE - 3)
 
 
 @given(st.lists(st.tuples(st.sampled_from("abc"), rows), max_size=10), st.randoms())
@@ -293,8 +293,8 @@ def test_find_shared_works_agrees_with_all_pairs_comparison(content, rng):
     assert {frozenset(item.number for item in s.rows) for s in shared_works} == expected
     assert all(len(s.member_ids) > 1 for s in shared_works)
     assert len({s.key for s in shared_works}) == len(shared_works)
-    again = find_shared_works(rng.sample(listed, len(listed)))
-    assert {(s.key, s.rows) for s in again} == {(s.key, s.rows) for s in shared_works}
+    shuffled = find_shared_works(rng.sample(listed, len(listed)))
+    assert {(s.key, s.rows) for s in shuffled} == {(s.key, s.rows) for s in shared_works}
 
 
 @pytest.mark.shared
@@ -311,8 +311,8 @@ def test_the_real_lists_have_forty_works_in_common(shared_data: Path):
     assert len(shared) == 40
     assert all(len(item.member_ids) == 2 and len(item.rows) == 2 for item in shared)
     assert len(listed) - sum(len(item.rows) - 1 for item in shared) == 2030
-    in_two = {item.row.url for item in listed if sum(o.row.url == item.row.url for o in listed) == 2}
-    assert {item.rows[0].row.url for item in shared} == in_two
+    shared_urls = {item.row.url for item in listed if sum(o.row.url == item.row.url for o in listed) == 2}
+    assert {item.rows[0].row.url for item in shared} == shared_urls
 
 
 @pytest.mark.integration

@@ -22,8 +22,8 @@ def is_found(title, creator, listed_title, listed_creator):
 )  # fmt: skip
 def test_every_form_of_an_isbn_is_an_identifier_match(heading, cell):
     rows = read_list(f"Title,{heading}\nAnother title,{cell}\n".encode())
-    found = compare([WorkRow("Salt"), *[WorkRow("Tide", identifiers=(ISBN,))] * 2], rows)
-    assert {index: match.kind for index, match in found.items()} == {1: "identifier", 2: "identifier"}
+    matches = compare([WorkRow("Salt"), *[WorkRow("Tide", identifiers=(ISBN,))] * 2], rows)
+    assert {index: match.kind for index, match in matches.items()} == {1: "identifier", 2: "identifier"}
 
 
 @pytest.mark.parametrize(

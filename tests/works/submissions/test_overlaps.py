@@ -123,12 +123,12 @@ def test_submit_and_claim_query_counts_are_independent_of_list_size(database):
             sa.event.remove(engine, "before_cursor_execute", record)
         return counts
 
-    def measure(number: int, works_each: int) -> tuple[int, int]:
+    def measure(resubmissions: int, works_each: int) -> tuple[int, int]:
         scenario = make_works_scenario()
         scenario.submit_works(
             scenario.one, *(WorkRow(f"Work {n}", identifiers=(ISBN,) * (n == 7)) for n in range(works_each))
         )
-        for _ in range(number):
+        for _ in range(resubmissions):
             scenario.submit_works(scenario.other, *(WorkRow(f"Play {n}") for n in range(works_each)))
             submission = scenario.list(scenario.other).submission
             db.run(

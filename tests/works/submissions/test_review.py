@@ -111,8 +111,8 @@ def test_optional_form_sections_expand_only_with_values_or_errors(app, web_scena
     web_scenario.fill(
         web_scenario.one, ROCKET, replace(MIST, reserved=False), replace(SALT, rights=(WorkRight.adaptation,))
     )
-    opened = [client.get(f"{home}/rows/{number}").text.count("<details open>") for number in (1, 2, 3)]
-    assert opened == [0, 2, 1]  # the second has an English title too
+    open_counts = [client.get(f"{home}/rows/{number}").text.count("<details open>") for number in (1, 2, 3)]
+    assert open_counts == [0, 2, 1]  # the second has an English title too
     fields = {"title": "A", "kind": "tv", "consent": "", "role": "", "reserved": "", "share": "12/5"}
     response = submit(
         client, f"{home}/rows/1", version=str(web_scenario.list(web_scenario.one).version), **fields
@@ -125,6 +125,7 @@ def test_optional_form_sections_expand_only_with_values_or_errors(app, web_scena
 
 
 def remark(scenario, submission, number, text="The year?"):
+    """Save a staff remark on row *number* of the submission."""
     scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
     db.run(works.save_work_remark, scenario.staff, **scope, number=number, text=text)
 
@@ -141,6 +142,7 @@ def own_remarks(scenario):
 
 
 def change(scenario, number, **cells):
+    """Save *cells* as row *number* of the first member's draft, or as a new row if it is None."""
     fields = {WorkField(name): text for name, text in cells.items()}
     version = scenario.list(scenario.one).version
     db.run(
@@ -305,20 +307,20 @@ def test_review_pages_support_remark_return_and_resubmission(app, web_scenario):
     assert (
         submit(staff, f"{review}/return", on=review, submission=submission.id, reason="").status_code == 303
     )
-    listed = text_of(page(client.get(f"{home}?remarks=with").text))
-    assert "1 work has a review note. You still need to edit or remove 1 work" in listed
-    assert "Whose notice?" in listed
-    assert SALT.title not in listed
+    list_text = text_of(page(client.get(f"{home}?remarks=with").text))
+    assert "1 work has a review note. You still need to edit or remove 1 work" in list_text
+    assert "Whose notice?" in list_text
+    assert SALT.title not in list_text
     assert "Whose notice?" in client.get(f"{home}/rows/2").text
     change(web_scenario, 2, title=ROCKET.title, kind="tv", published="2021")
     assert "All review notes have been addressed." in text_of(page(client.get(home).text))
     assert "© 2021 Rocket" in client.get(f"{home}/submit").text  # listed among the changes
-    again = web_scenario.submit(web_scenario.one)
+    second = web_scenario.submit(web_scenario.one)
     text = text_of(page(staff.get(review).text))
     assert (
         "1 work had a review note in the previous submission. Of those, 1 has been edited or removed." in text
     )
-    assert "Copyright notice" in text_of(page(staff.get(f"{review}/submissions/{again.id}/works/2").text))
+    assert "Copyright notice" in text_of(page(staff.get(f"{review}/submissions/{second.id}/works/2").text))
     assert client.get(f"{home}/rows/2/all").status_code == 200
     assert client_with_new_seat(app, web_scenario.other).get(work).status_code == 404
 
@@ -353,15 +355,15 @@ def test_diff_detects_added_removed_and_edited_works_in_any_order(current, expec
 @given(st.lists(work_rows, max_size=6), st.lists(work_rows, max_size=6))
 def test_applying_diff_transforms_old_list_into_new_list(before, after):
     """This holds however rows are paired. Order is ignored."""
-    left = list(before)
+    patched = list(before)
     for difference in diff_works(WorkColumns.from_rows(before), WorkColumns.from_rows(after)):
         if difference.before is not None:
-            left.remove(difference.before)
+            patched.remove(difference.before)
         if difference.after is not None:
-            left.append(difference.after)
+            patched.append(difference.after)
         if difference.before is not None and difference.after is not None:
             assert difference.fields
-    assert sorted(map(repr, left)) == sorted(map(repr, after))
+    assert sorted(map(repr, patched)) == sorted(map(repr, after))
 
 
 def test_list_changes_are_visible_only_to_those_who_may_read_the_list(scenario):
@@ -408,10 +410,10 @@ def test_diff_of_2000_changed_works_takes_linear_comparisons(monkeypatch):
         WorkRow(f"作品 {number}", kind=WorkKind.tv, published="2001", code=f"c{number}")
         for number in range(2_000)
     ]
-    was, now = (
+    before, after = (
         WorkColumns.from_rows(rows),
         WorkColumns.from_rows(replace(row, code="", title=f"{row.title}x") for row in rows),
     )
-    assert len(diff_works(was, now)) == 2_000
+    assert len(diff_works(before, after)) == 2_000
     assert 0 < len(comparisons) <= 2_000
-    assert changes.write_changes_csv(diff_works(was, now[:1]), "en").count(b"\r\n") == 2_002
+    assert changes.write_changes_csv(diff_works(before, after[:1]), "en").count(b"\r\n") == 2_002
