@@ -130,7 +130,7 @@ class Route:
     access: str
 
 
-def _roles(roles: frozenset[Role]) -> str:
+def _describe_roles(roles: frozenset[Role]) -> str:
     """Describe a set of roles in as few words as possible."""
     parts = []
     for group, name in (
@@ -144,8 +144,8 @@ def _roles(roles: frozenset[Role]) -> str:
 
 
 def _describe_step_up(permission: Permission) -> str:
-    proof = POLICY[permission].proof
-    return "" if proof is None else f"{int(proof.total_seconds()) // 60} min"
+    max_age = POLICY[permission].proof
+    return "" if max_age is None else f"{int(max_age.total_seconds()) // 60} min"
 
 
 def _table(rows: Iterable[Iterable[str]]) -> list[str]:
@@ -161,7 +161,7 @@ def _format_area(routes: Iterable[Route]) -> list[str]:
             route.method,
             f"`{route.address}`",
             f"`{permission.value}`",
-            _roles(POLICY[permission].roles),
+            _describe_roles(POLICY[permission].roles),
             _describe_step_up(permission),
         ]
         lines += _table([cells])

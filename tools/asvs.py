@@ -106,16 +106,16 @@ def find_marked_tests(folder: Path = ROOT / "tests") -> Iterator[tuple[str, str,
         text = path.read_text(encoding="utf-8")
         if "asvs(" not in text:
             continue
-        where = path.relative_to(ROOT if path.is_relative_to(ROOT) else folder).as_posix()
+        relative_path = path.relative_to(ROOT if path.is_relative_to(ROOT) else folder).as_posix()
         tree = ast.parse(text)
         for node in ast.walk(tree):
             if isinstance(node, ast.FunctionDef | ast.ClassDef | ast.AsyncFunctionDef):
                 for decorator in node.decorator_list:
-                    yield from ((number, where, node.name) for number in _numbers(decorator))
+                    yield from ((number, relative_path, node.name) for number in _numbers(decorator))
             if isinstance(node, ast.Assign) and any(
                 isinstance(target, ast.Name) and target.id == "pytestmark" for target in node.targets
             ):
-                yield from ((number, where, "") for number in _numbers(node.value))
+                yield from ((number, relative_path, "") for number in _numbers(node.value))
 
 
 def _numbers(node: ast.AST) -> Iterator[str]:
@@ -126,23 +126,25 @@ def _numbers(node: ast.AST) -> Iterator[str]:
             and isinstance(child.func, ast.Attribute)
             and child.func.attr == "asvs"
         ):
-            given = (a.value for a in child.args if isinstance(a, ast.Constant))
-            yield from (a.removeprefix("V") for a in given if isinstance(a, str))
+            arguments = (a.value for a in child.args if isinstance(a, ast.Constant))
+            yield from (a.removeprefix("V") for a in arguments if isinstance(a, str))
 
 
 def read_failed_tests(junit: Path) -> set[tuple[str, str]]:
     """Return ``(path, name)`` of each test that failed in a run, or whose cases were all skipped."""
     passed: set[tuple[str, str]] = set()
-    bad: set[tuple[str, str]] = set()
+    not_passed: set[tuple[str, str]] = set()
     for case in ET.parse(junit).getroot().iter("testcase"):
         path = case.get("classname", "").replace(".", "/") + ".py"
         key = (path, case.get("name", "").partition("[")[0])
         problems = {child.tag for child in case} & {"failure", "error", "skipped"}
-        (bad if problems & {"failure", "error"} else set() if problems else passed).add(key)
+        (not_passed if problems & {"failure", "error"} else set() if problems else passed).add(key)
         if problems == {"skipped"}:
-            bad.add((key[0], f"{key[1]} skipped"))
-    skipped = {(path, name.removesuffix(" skipped")) for path, name in bad if name.endswith(" skipped")}
-    return {test for test in bad if not test[1].endswith(" skipped")} | (skipped - passed)
+            not_passed.add((key[0], f"{key[1]} skipped"))
+    skipped = {
+        (path, name.removesuffix(" skipped")) for path, name in not_passed if name.endswith(" skipped")
+    }
+    return {test for test in not_passed if not test[1].endswith(" skipped")} | (skipped - passed)
 
 
 # --- Report ---
@@ -155,15 +157,15 @@ def evaluate_requirements(
 ) -> list[RequirementStatus]:
     """Return the status of every requirement, in the order of the standard."""
     passed: dict[str, list[str]] = {}
-    broken: dict[str, list[str]] = {}
+    failed: dict[str, list[str]] = {}
     for number, path, name in tests:
-        into = broken if (path, name) in bad else passed
-        into.setdefault(number, []).append(f"{path}::{name}" if name else path)
+        target = failed if (path, name) in bad else passed
+        target.setdefault(number, []).append(f"{path}::{name}" if name else path)
     statuses = []
     for number in statements.numbers:
-        if number in broken:
+        if number in failed:
             statuses.append(
-                RequirementStatus(number, "untested", tuple(f"failed: {test}" for test in broken[number]))
+                RequirementStatus(number, "untested", tuple(f"failed: {test}" for test in failed[number]))
             )
         elif number in passed:
             statuses.append(RequirementStatus(number, "pass", tuple(dict.fromkeys(passed[number]))))
@@ -213,8 +215,8 @@ def report(
     for chapter, name in statements.chapters.items():
         in_chapter = [item.status for item in statuses if item.number.split(".")[0] == chapter]
         yield f"V{chapter:3}{name:48}" + "".join(f"{in_chapter.count(status):16}" for status in ORDER)
-    every = [item.status for item in statuses]
-    yield f"{'all ' + str(len(statuses)):52}" + "".join(f"{every.count(status):16}" for status in ORDER)
+    total = [item.status for item in statuses]
+    yield f"{'all ' + str(len(statuses)):52}" + "".join(f"{total.count(status):16}" for status in ORDER)
 
 
 def main(arguments: list[str]) -> int:

@@ -48,11 +48,11 @@ def reduce_palette(image: Image.Image, number: int) -> Image.Image:
     greys of anti-aliased text.
     """
     rgba = image.convert("RGBA")
-    count, colours = zip(*rgba.getcolors(rgba.width * rgba.height) or (), strict=True)
+    counts, colours = zip(*rgba.getcolors(rgba.width * rgba.height) or (), strict=True)
     error, nearest = [float("inf")] * len(colours), [0] * len(colours)
     palette: list[tuple[int, ...]] = []
     while len(palette) < number and any(error):
-        worst = max(range(len(colours)), key=lambda index: error[index] * count[index])
+        worst = max(range(len(colours)), key=lambda index: error[index] * counts[index])
         red, green, blue, _ = colours[worst]
         for index, (r, g, b, _) in enumerate(colours):
             distance = (r - red) ** 2 + (g - green) ** 2 + (b - blue) ** 2
@@ -64,9 +64,9 @@ def reduce_palette(image: Image.Image, number: int) -> Image.Image:
         for index, colour in enumerate(map(bytes, colours))
     }
     pixels = memoryview(rgba.tobytes()).cast("I")
-    small = Image.frombytes("P", rgba.size, bytes(map(index_of.__getitem__, pixels)))
-    small.putpalette([part for colour in palette for part in colour])
-    return small
+    reduced = Image.frombytes("P", rgba.size, bytes(map(index_of.__getitem__, pixels)))
+    reduced.putpalette([part for colour in palette for part in colour])
+    return reduced
 
 
 def capture_both_languages(person: Person, name: str, navigate: Callable[[], None] | None = None) -> None:

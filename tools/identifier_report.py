@@ -88,10 +88,10 @@ def is_rejected(kind: IdentifierFormat, number: str) -> bool:
 def generate_valid_numbers(kind: IdentifierFormat, how_many: int) -> list[str]:
     """Generate valid numbers deterministically, finding each check character by trial."""
     generator = random.Random(kind.name)
-    return [_valid(kind, generator) for _ in range(how_many)]
+    return [_generate_valid_number(kind, generator) for _ in range(how_many)]
 
 
-def _valid(kind: IdentifierFormat, generator: random.Random) -> str:
+def _generate_valid_number(kind: IdentifierFormat, generator: random.Random) -> str:
     number = kind.begin
     for position in kind.form[len(number) :]:
         if position == "?":

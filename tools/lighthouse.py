@@ -104,14 +104,14 @@ def audit_with_retries(
     """Audit each page once, and retry those below the threshold up to `MAX_ATTEMPTS` times in total."""
     results = list(run(portal, pages, 1))
     for _ in range(MAX_ATTEMPTS - 1):
-        weak = [
+        low_scoring = [
             page
             for page in pages
             if any(line.startswith(f"{page.name}:") for line in list_low_scores(results, performance))
         ]
-        if not weak:
+        if not low_scoring:
             break
-        results += run(portal, weak, 1)
+        results += run(portal, low_scoring, 1)
     return results
 
 
@@ -134,7 +134,7 @@ def list_low_scores(results: Sequence[Mapping[str, Any]], performance: int = MIN
     return [
         f"{name}: {key} {score:g} – "
         + "; ".join(
-            dict.fromkeys(lack for result in results if result["name"] == name for lack in result["lacks"])
+            dict.fromkeys(audit for result in results if result["name"] == name for audit in result["lacks"])
         )
         for name, scores in aggregate_scores(results).items()
         for key, score in scores.items()

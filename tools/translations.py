@@ -44,17 +44,19 @@ def extract_messages(root: Path = ROOT) -> Catalog:
         methods, options = parse_mapping_cfg(file)  # type: ignore[no-untyped-call]
     extracted = Catalog()
     for folder in ("portal", "templates"):
-        prefixed = [
+        folder_methods = [
             (pattern.removeprefix(f"{folder}/"), method)
             for pattern, method in methods
             if pattern.startswith(f"{folder}/")
         ]
-        own = {
+        folder_options = {
             pattern.removeprefix(f"{folder}/"): value
             for pattern, value in options.items()
             if pattern.startswith(f"{folder}/")
         }
-        for name, line, msgid, comments, context in extract_from_dir(root / folder, prefixed, own, KEYWORDS):
+        for name, line, msgid, comments, context in extract_from_dir(
+            root / folder, folder_methods, folder_options, KEYWORDS
+        ):
             extracted.add(
                 msgid, locations=[(f"{folder}/{name}", line)], auto_comments=comments, context=context
             )
@@ -110,11 +112,11 @@ def _forms(message: Message) -> list[str]:
 def _placeholders_match(message: Message, form: str) -> bool:
     """Return True if a translation has the same placeholders as one of the message's forms."""
     ids = (message.id,) if isinstance(message.id, str) else message.id
-    wanted = [set(_PLACEHOLDERS.findall(text)) for text in ids]
-    given = set(_PLACEHOLDERS.findall(form))
-    if len(ids) == 1 and "python-format" not in message.flags and not wanted[0]:
+    expected = [set(_PLACEHOLDERS.findall(text)) for text in ids]
+    actual = set(_PLACEHOLDERS.findall(form))
+    if len(ids) == 1 and "python-format" not in message.flags and not expected[0]:
         return True  # "100 %" is not a placeholder.
-    return given in wanted
+    return actual in expected
 
 
 def _format_location(message: Message) -> str:
@@ -153,16 +155,18 @@ def update_catalogue(language: str, folder: Path = FOLDER) -> None:
     path = catalogue(language, folder)
     header, _, _ = path.read_bytes().partition(b"\n\n")
     existing = read_po(io.BytesIO(path.read_bytes()), locale=language)
-    fresh = Catalog(locale=language, header_comment="")
+    updated = Catalog(locale=language, header_comment="")
     for message in extract_messages():
         if message.id:
             key = _key(message)
             old = existing.get(key, message.context)
             string = old.string if old is not None else ""
-            fresh.add(message.id, string=string, auto_comments=message.auto_comments, context=message.context)
-    written = io.BytesIO()
-    write_po(written, fresh, width=110, sort_output=True, omit_header=True, no_location=True)
-    path.write_bytes(header + b"\n\n" + written.getvalue())
+            updated.add(
+                message.id, string=string, auto_comments=message.auto_comments, context=message.context
+            )
+    output = io.BytesIO()
+    write_po(output, updated, width=110, sort_output=True, omit_header=True, no_location=True)
+    path.write_bytes(header + b"\n\n" + output.getvalue())
 
 
 def main(arguments: list[str], folder: Path = FOLDER) -> int:
@@ -172,28 +176,28 @@ def main(arguments: list[str], folder: Path = FOLDER) -> int:
                 create_catalogue(language, folder)
         for language in languages(folder):
             update_catalogue(language, folder)
-    wanted, status = extract_messages(), 0
-    for line in find_vocabulary_problems(wanted):
+    source, status = extract_messages(), 0
+    for line in find_vocabulary_problems(source):
         print(line)
         status = 1
     for language in languages(folder):
         path = catalogue(language, folder)
         data = path.read_bytes()
         translated = read_po(io.BytesIO(data), locale=language)
-        problems = find_catalogue_problems(wanted, translated, complete=is_declared_complete(data))
+        problems = find_catalogue_problems(source, translated, complete=is_declared_complete(data))
         for line in problems:
             print(line)
         if problems:
-            print(f"{language}: {len(problems)} of {len(wanted)} messages to fix ({path}; make strings)")
+            print(f"{language}: {len(problems)} of {len(source)} messages to fix ({path}; make strings)")
             status = 1
         elif not is_declared_complete(data):
             count = sum(
                 is_translated(translated.get(_key(message), message.context))
-                for message in wanted
+                for message in source
                 if message.id
             )
             print(
-                f"{language}: {count} of {len(wanted)} texts are translated; the others are shown in English"
+                f"{language}: {count} of {len(source)} texts are translated; the others are shown in English"
             )
     return status
 

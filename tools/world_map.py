@@ -47,6 +47,7 @@ def to_map_point(longitude: float, latitude: float) -> Point:
 
 
 def arcs_of(topology: Json) -> Iterator[list[Point]]:
+    """Yield the topology's arcs, decoded and projected to map coordinates."""
     (scale_x, scale_y), (move_x, move_y) = topology["transform"]["scale"], topology["transform"]["translate"]
     for arc in topology["arcs"]:
         x = y = 0
@@ -73,10 +74,10 @@ def simplify_arc(points: list[Point], tolerance: float) -> list[Point]:
             / length
         )
 
-    at = max(range(1, len(points) - 1), key=lambda n: distance_to_chord(points[n]))
-    if distance_to_chord(points[at]) <= tolerance:
+    split = max(range(1, len(points) - 1), key=lambda n: distance_to_chord(points[n]))
+    if distance_to_chord(points[split]) <= tolerance:
         return [first, last]
-    return simplify_arc(points[: at + 1], tolerance)[:-1] + simplify_arc(points[at:], tolerance)
+    return simplify_arc(points[: split + 1], tolerance)[:-1] + simplify_arc(points[split:], tolerance)
 
 
 def area(ring: list[Point]) -> float:
@@ -85,13 +86,13 @@ def area(ring: list[Point]) -> float:
 
 def find_centroid(ring: list[Point]) -> Point:
     """Return the centroid of a ring."""
-    twice = x = y = 0.0
+    double_area = x = y = 0.0
     for a, b in zip(ring, ring[1:] + ring[:1], strict=True):
         cross = a[0] * b[1] - b[0] * a[1]
-        twice, x, y = twice + cross, x + (a[0] + b[0]) * cross, y + (a[1] + b[1]) * cross
-    if not twice:
+        double_area, x, y = double_area + cross, x + (a[0] + b[0]) * cross, y + (a[1] + b[1]) * cross
+    if not double_area:
         return ring[0]
-    return x / 3 / twice, y / 3 / twice
+    return x / 3 / double_area, y / 3 / double_area
 
 
 def rings_of(geometry: Json, arcs: list[list[Point]]) -> Iterator[list[Point]]:
@@ -109,12 +110,12 @@ def rings_of(geometry: Json, arcs: list[list[Point]]) -> Iterator[list[Point]]:
 def build_path_data(rings: Iterable[list[Point]], *, keep_largest: bool) -> str:
     """Return compact SVG path data in relative integer coordinates."""
     rings = sorted(rings, key=area, reverse=True)
-    kept = [
+    drawn_rings = [
         ring for n, ring in enumerate(rings) if area(ring) >= MIN_ISLAND_AREA or (keep_largest and n == 0)
     ]
     data = ""
     x = y = 0
-    for ring in kept:
+    for ring in drawn_rings:
         points: list[tuple[int, int]] = []
         for point in ring:
             rounded = (round(point[0]), round(point[1]))
@@ -135,6 +136,7 @@ def build_path_data(rings: Iterable[list[Point]], *, keep_largest: bool) -> str:
 
 
 def codes_of(topology: Json) -> Iterator[tuple[str, Json]]:
+    """Yield the two-letter code and the geometry of each country that is drawn."""
     numeric = {key: value[0] for key, value in get_global("territory_aliases").items() if key.isdigit()}
     for geometry in topology["objects"]["countries"]["geometries"]:
         code = numeric.get(str(geometry.get("id", "")).zfill(3), "")
@@ -159,8 +161,8 @@ def main(folder: str, out: str) -> None:
         largest_of[code] = max(largest_of.get(code, candidate), candidate, key=area)
     for code, largest in largest_of.items():
         x, y = find_centroid(largest)
-        small = code not in countries or area(largest) < MAX_DOT_AREA
-        points[code] = [round(x), round(y), int(small)]
+        needs_dot = code not in countries or area(largest) < MAX_DOT_AREA
+        points[code] = [round(x), round(y), int(needs_dot)]
     (land,) = coarse["objects"]["land"]["geometries"]
     south = to_map_point(0, -60)[1]
     rings = [ring for ring in rings_of(land, arcs) if min(y for _, y in ring) < south]
