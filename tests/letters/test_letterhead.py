@@ -68,9 +68,9 @@ def test_letter_with_images_verifies_from_the_file_alone():
 def test_image_that_differs_from_the_record_fails_verification():
     projection, schedule = make_projection_with_images()
     pdf = render_letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
-    other = bytearray(STILL)
-    other[len(other) // 2] ^= 1  # a picture of the same size
-    assert seal_and_verify(pdf.replace(STILL, bytes(other)), projection, schedule).failed == (
+    altered = bytearray(STILL)
+    altered[len(altered) // 2] ^= 1  # a picture of the same size
+    assert seal_and_verify(pdf.replace(STILL, bytes(altered)), projection, schedule).failed == (
         StepName.record,
     )
 
@@ -88,9 +88,9 @@ def test_administrator_can_upload_and_remove_the_logo(app):
     db.run(members.set_association, admin, names=names, code="FCA", address={}, contact="a@alliance.example")
     staff = client_with_new_seat(app, admin)
     path = "/association/letterhead"
-    bad = submit(staff, path, logo=(io.BytesIO(b"%PDF-1.7"), "logo.pdf"))
-    assert bad.status_code == 422
-    assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(bad.text))
+    rejected = submit(staff, path, logo=(io.BytesIO(b"%PDF-1.7"), "logo.pdf"))
+    assert rejected.status_code == 422
+    assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(rejected.text))
     assert submit(staff, path, logo=(io.BytesIO(make_image()), "logo.png")).status_code == 303
     response = staff.get(f"{path}.png")
     assert response.mimetype == "image/png"
@@ -122,7 +122,7 @@ def test_exhibit_image_comes_from_its_own_file_or_an_uploaded_still(app):
     assert (
         add("video with a still", b"video", pictured="y", still=make_image(size=(60, 30))).status_code == 303
     )
-    wrong = add("video with something", b"video", pictured="y", still=b"text")
-    assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(wrong.text))
+    rejected = add("video with something", b"video", pictured="y", still=b"text")
+    assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(rejected.text))
     exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff)
     assert [exhibit.picture and exhibit.picture["width"] for exhibit in exhibits] == [300, None, None, 60]

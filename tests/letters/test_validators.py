@@ -47,8 +47,8 @@ def files(tmp_path_factory):
         (folder / "root.pem").write_text(authorities.pem())
         for number, (edition, languages) in enumerate(LETTERS):
             name = f"{edition}.{'-'.join(languages)}"
-            few = {} if SOAK else {"members": MEMBERS[:4], "each": 2, "exhibits": 1}
-            pdf = render_letter_pdf(*make_sample_letter(languages=languages, edition=edition, **few))
+            options = {} if SOAK else {"members": MEMBERS[:4], "each": 2, "exhibits": 1}
+            pdf = render_letter_pdf(*make_sample_letter(languages=languages, edition=edition, **options))
             authority = None if number else TimestampAuthority(authorities.url + "tsa")
             if SOAK or not number:
                 (folder / f"{name}.pdf").write_bytes(pdf)

@@ -14,6 +14,7 @@ from tests.lib.pdf.poppler import extract_pdf_text
 
 
 def project(edition, marked, **changes):
+    """Return the record and schedule of *edition*. *marked* indexes the works in the published list."""
     works = [replace(work, in_published_list=index in marked) for index, work in enumerate(WORKS)]
     content = make_letter_content(4, options={"published_list": PUBLISHED_LIST}, **changes)
     return project_record(build_full_record(content, SIGNATORIES, works, salt=SALT), edition, works)
@@ -36,7 +37,7 @@ def test_marks_on_hidden_works_leave_no_trace_in_an_edition():
 
 
 @pytest.mark.integration
-def test_translations_take_the_letter_after_the_annex():
+def test_translation_annex_follows_the_published_list_annex():
     text = extract_pdf_text(render_letter_pdf(*project(EditionKind.public, (), annexed=True)), "-raw")
     assert re.findall(r"(?m)^Annex (\w): (\w+)", text)[2:] == [("C", "Works"), ("D", "Translation")]
     assert "No work in the schedule is marked" in text

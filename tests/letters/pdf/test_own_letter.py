@@ -54,7 +54,7 @@ def test_local_dates_fall_back_to_iso_format():
     assert dates == {"fr": "1 mars 2026", "qqq": "2026-03-01", "my": "2026-03-01"}
 
 
-def test_cc_is_printed_from_layout_5():
+def test_cc_recipients_are_laid_out():
     full = build_record(cc=["A", "B"])
     assert len(list(layout_cc(LayoutContext(full), "de"))) == 2
 

@@ -1,4 +1,4 @@
-"""What layout 6 adds: the head, images, what follows the signature, statements and joint issuers."""
+"""What layout 6 adds: the header, images, what follows the signature, statements and joint issuers."""
 
 import io
 import re
@@ -43,7 +43,7 @@ PNG = make_png("navy")
 
 def make_signatories(*details):
     """Return the record's ``signatories``: one for each mapping of details, and one that is not named."""
-    named = [member | more for member, more in zip(RECORD["signatories"]["named"], details, strict=False)]
+    named = [member | extra for member, extra in zip(RECORD["signatories"]["named"], details, strict=False)]
     return {"total": len(named) + 1, "named": named}
 
 
@@ -81,13 +81,13 @@ def test_parts_are_printed_in_the_conventional_order(language, after_signature):
         signatories=make_signatories({}),
     )
     text = "".join(read_pages(record))
-    head = ("Ref 7", "Legend", "Recipient Ltd", RECORD["subject"][language])
-    assert_in_order(text, *head, "Body.¹", "Closing", "2026", *after_signature, "Appendix Appended.²")
+    header = ("Ref 7", "Legend", "Recipient Ltd", RECORD["subject"][language])
+    assert_in_order(text, *header, "Body.¹", "Closing", "2026", *after_signature, "Appendix Appended.²")
     assert [text.count(part) for part in ("Legend", "Enclosed", "Appended")] == [1, 1, 1]
 
 
 @pytest.mark.integration
-def test_annexed_translation_keeps_its_head_and_what_follows_the_signature():
+def test_annexed_translation_keeps_its_header_enclosures_and_appendix():
     sections = {**RECORD["sections"], "ja": make_record("ja", PARTS)["sections"]["ja"]}
     text = extract_pdf_text(
         render_letter_pdf({**RECORD, "sections": sections, "annexed": True}, SCHEDULE), "-raw"
@@ -150,7 +150,7 @@ def test_logo_of_a_joint_issuer_is_printed_in_the_letterhead():
 
 
 @pytest.mark.integration
-def test_joint_issuer_whose_approval_staff_recorded_is_not_said_to_have_signed():
+def test_staff_recorded_approval_of_a_joint_issuer_is_not_printed_as_a_signature():
     signatories = make_signatories({"issuer": True, "signer": SIGNER, "recorded": True}) | {"total": 1}
     text = "".join(read_pages(make_record(signatories=signatories)))
     assert text.endswith("ApprovalrecordedbystaffShotaKawaharaCounsel18November2026")
@@ -173,7 +173,7 @@ def test_draft_with_many_joint_issuers_that_have_not_signed_names_them_all(langu
         ("ja", "株式会社あおば動画（日本）", "法務部長 川原 翔太"),
     ],
 )
-def test_signatory_has_its_location_and_a_signer_name_that_the_reader_can_read(language, name, signer):
+def test_signatory_location_and_signer_name_are_printed_in_the_letters_language(language, name, signer):
     signatories = make_signatories({"signer": SIGNER, "location": {"en": "Japan", "ja": "日本"}})
     record = make_record(language, signatories=signatories, presentation={"signatories": "signers"})
     assert_in_order("".join(read_pages(record)), name, signer)

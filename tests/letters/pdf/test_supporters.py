@@ -33,12 +33,12 @@ def read_pages(full):
 
 
 @pytest.mark.parametrize(("edition", "named"), [("public", [1, 3]), ("addressee", [1, 2, 3])])
-def test_edition_names_only_supporters_that_agreed_and_counts_them_apart(edition, named):
+def test_edition_names_only_consenting_supporters_and_counts_them_separately(edition, named):
     projection, _ = project_record(build_record(), EditionKind(edition), ())
-    signed, text = projection["signatories"], json.dumps(projection)
+    signatories, text = projection["signatories"], json.dumps(projection)
     assert [n for n in range(1, 5) if f"Example Guild {n}" in text] == named
-    assert [entry["position"] for entry in signed["supporters"]] == list(range(1, len(named) + 1))
-    assert (signed["total"], signed["supporters_total"], '"member"' in text) == (4, 4, False)
+    assert [entry["position"] for entry in signatories["supporters"]] == list(range(1, len(named) + 1))
+    assert (signatories["total"], signatories["supporters_total"], '"member"' in text) == (4, 4, False)
 
 
 def test_record_without_supporters_has_no_supporter_keys():
@@ -92,8 +92,8 @@ def test_supporters_follow_the_members_under_their_own_heading():
         "Supporters (4, including 2",
         "Example Guild 3",
     )
-    places = [text.index(strip_whitespace(part)) for part in parts]
-    assert places == sorted(places)
+    offsets = [text.index(strip_whitespace(part)) for part in parts]
+    assert offsets == sorted(offsets)
     assert "賛同団体（4者、うち2者は名称非掲載）" in text
     assert strip_whitespace("which we have not verified") in text
 

@@ -28,6 +28,7 @@ class Portal(Site):
         return self.scenario.open(rule, deadline=self.scenario.staff.at + timedelta(days=7))
 
     def carry(self):
+        """Open the vote and approve the letter with the signatures of members 0 and 1."""
         self.open()
         self.scenario.carry(0, 1)
 

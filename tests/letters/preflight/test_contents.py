@@ -62,22 +62,22 @@ def read_summary(site, act):
 
 
 def build_mixed_letter():
-    """Carry a letter that three companies sign with different consents, one declines and one ignores."""
+    """Approve a letter that three companies sign with different consents, one declines and one ignores."""
     scenario = make_scenario(5)
-    signed = make_works("Amber", "Birch", "Contested") + make_works("Dune", consent=WorkListing.withheld)
-    submit(scenario, 0, *signed)
+    listed = make_works("Amber", "Birch", "Contested") + make_works("Dune", consent=WorkListing.withheld)
+    submit(scenario, 0, *listed)
     submit(scenario, 1, *make_works("Elm", "Fern", "Gale"))
     submit(scenario, 2, *make_works("Heath", "Iris", "Juniper"))
     submit(scenario, 3, *make_works("Contested", "Kelp"))
-    accepted = scenario.submissions[scenario.member_ids[1]]
-    scope = {"campaign_id": scenario.campaign_id, "member_id": accepted.member_id}
-    db.run(works.accept_submission, scenario.staff, **scope, submission_id=accepted.id)
+    submission = scenario.submissions[scenario.member_ids[1]]
+    scope = {"campaign_id": scenario.campaign_id, "member_id": submission.member_id}
+    db.run(works.accept_submission, scenario.staff, **scope, submission_id=submission.id)
     open_round(scenario)
     scenario.sign(1, consents={**CONSENTS, "naming": "addressee", "listing": "addressee"})
     scenario.sign(2, consents={**CONSENTS, "naming": "unnamed", "listing": "withheld"})
     scenario.sign(3, "decline", reason="No.")
     scenario.carry(0)
-    submit(scenario, 0, *signed, *make_works("Larch", "Maple", "Nettle", "Oak", "Pine"))
+    submit(scenario, 0, *listed, *make_works("Larch", "Maple", "Nettle", "Oak", "Pine"))
     return scenario
 
 
@@ -91,11 +91,13 @@ def test_contents_match_the_sealed_editions(installation):
 
     issue = sign_and_issue(scenario, installation)
     issuance.seal_if_quick(scenario.officers[0], issue_id=issue.id, house=installation)
-    editions = {one.edition: one for one in db.read(letters.get_issue, scenario.staff, issue.id).editions}
-    named = {name: len(one.projection["signatories"]["named"]) for name, one in editions.items()}
+    editions = {
+        edition.edition: edition for edition in db.read(letters.get_issue, scenario.staff, issue.id).editions
+    }
+    named = {name: len(edition.projection["signatories"]["named"]) for name, edition in editions.items()}
     titles = {
-        name: [row.title for row in read_schedule(installation.files.get(one.schedule_digest))]
-        for name, one in editions.items()
+        name: [row.title for row in read_schedule(installation.files.get(edition.schedule_digest))]
+        for name, edition in editions.items()
     }
     total = editions["public"].projection["signatories"]["total"]
     assert contents.signatories == Visibility(
@@ -134,11 +136,11 @@ def test_renamed_works_and_a_list_submitted_after_signing_count_as_unsigned(inst
     scenario.carry()
     submit(scenario, 0, *make_works("Amber", "Secret Pla"))
     submit(scenario, 1, *make_works("Elm", "Fern"))
-    counted = read_contents(scenario, installation).works
-    assert counted == WorksContents(Visibility(1, 0, 0), disputed=0, unsigned=3, unaccepted_lists=1)
+    counts = read_contents(scenario, installation).works
+    assert counts == WorksContents(Visibility(1, 0, 0), disputed=0, unsigned=3, unaccepted_lists=1)
 
 
-def test_statement_count_does_not_grow_with_the_number_of_companies(installation):
+def test_query_count_does_not_grow_with_the_number_of_companies(installation):
     association, counts = make_scenario(5), []
     for size in (2, 5):
         scenario = replace(association, member_ids=association.member_ids[:size])

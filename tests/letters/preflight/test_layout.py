@@ -25,7 +25,7 @@ def test_works_sample_is_small_and_includes_the_longest_title():
     assert len(sample) <= 3 * layout.SAMPLE_SIZE
 
 
-def test_the_characters_of_every_work_are_checked():
+def test_unprintable_title_is_found_at_the_end_of_a_long_list():
     unprintable = ScheduledWork(("a",), "𠀀", {}, "film")
     assert (
         layout.find_unprintable_work([*make_works(500), ScheduledWork(("a",), "葛\U000e0100", {}, "film")])
@@ -83,12 +83,12 @@ def list_rejected_fields(use_case, act, **arguments):
     return [problem.where for problem in caught.value.problems]
 
 
-def test_printed_fields_are_checked_on_entry(sqlite_database, make_scenario):
-    staff, bad = make_scenario().staff, {"en": "A 𠀀"}
+def test_unprintable_or_oversized_fields_are_rejected_on_entry(sqlite_database, make_scenario):
+    staff, bad_names = make_scenario().staff, {"en": "A 𠀀"}
     row = members.MemberRow({"en": "Acme"}, category="VTuber𠀀", contact_email="legal@acme.example")
     assert list_rejected_fields(members.create_member, staff, row=row) == ["category"]
     for lines in (["𠀀"], ["Office"] * 31, ["long " * 400]):
-        addressee = {"names": bad, "office": bad, "person": bad, "address": {"en": lines}}
+        addressee = {"names": bad_names, "office": bad_names, "person": bad_names, "address": {"en": lines}}
         assert list_rejected_fields(
             campaigns.create_campaign, staff, title={"en": "Case"}, summary={}, addressee=addressee
         ) == [
@@ -97,5 +97,10 @@ def test_printed_fields_are_checked_on_entry(sqlite_database, make_scenario):
             "person_en",
             "address",
         ]
-        details = {"names": bad, "code": "FCA", "address": {"ja": lines}, "contact": "office@fca.example"}
+        details = {
+            "names": bad_names,
+            "code": "FCA",
+            "address": {"ja": lines},
+            "contact": "office@fca.example",
+        }
         assert list_rejected_fields(members.set_association, staff, **details) == ["name_en", "address_ja"]

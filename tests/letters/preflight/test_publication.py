@@ -1,4 +1,4 @@
-"""What a letter says about its publication is true."""
+"""A letter is published only in the way that its text promises, unless staff confirm otherwise."""
 
 from datetime import timedelta
 

@@ -103,11 +103,11 @@ def test_demand_deadline_that_passed_during_the_vote_must_be_accepted_to_issue(p
     portal.scenario.countersign()
     due = datetime.combine(date.fromisoformat(DUE), time(3), UTC)
     assert portal.check(replace(portal.scenario.staff, at=due)) == ()
-    late = portal.scenario.at(portal.scenario.staff, due + timedelta(days=1))
+    late_staff = portal.scenario.at(portal.scenario.staff, due + timedelta(days=1))
     with pytest.raises(Conflict, match="before the date of the letter"):
-        portal.reserve(late)
+        portal.reserve(late_staff)
     assert count_issues(portal) == 0
-    assert portal.reserve(late, accept_overdue=True).reference.endswith("-0001")
+    assert portal.reserve(late_staff, accept_overdue=True).reference.endswith("-0001")
 
 
 def test_demand_deadline_that_passed_before_the_vote_is_only_a_warning(portal):
@@ -119,7 +119,7 @@ def test_demand_deadline_that_passed_before_the_vote_is_only_a_warning(portal):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("by_officer", [True, False])
-def test_the_pages_offer_to_issue_an_overdue_letter(portal, by_officer):
+def test_issuing_an_overdue_letter_from_a_page_needs_confirmation(portal, by_officer):
     scenario, now = portal.scenario, portal.scenario.staff.at
     scenario.publish(change=lambda _code, text: text.replace(DUE, str(now.date() - timedelta(days=2))))
     staff, scenario.staff = scenario.staff, scenario.at(scenario.staff, now - timedelta(days=5))

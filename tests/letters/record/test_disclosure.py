@@ -47,8 +47,8 @@ def test_addressee_and_contact_are_searched_for_hidden_names():
     full["addressee"] |= {"address": {"en": ["1 Aoba Street"]}}
     full["others"] = {"m8": {"en": "Aoba Inc."}, "m9": full["addressee"]["names"]}
     full["subject"] = {"en": full["addressee"]["names"]["en"]}
-    finding = {(finding.part, finding.effect) for finding in find_disclosures(full, WORKS)}
-    assert finding == {("contact", Effect.blocks), ("addressee", Effect.warns)}
+    findings = {(findings.part, findings.effect) for findings in find_disclosures(full, WORKS)}
+    assert findings == {("contact", Effect.blocks), ("addressee", Effect.warns)}
 
 
 @pytest.mark.parametrize("field", ["title", "note", "url", "prompt", "product_version", "work"])

@@ -84,7 +84,7 @@ def test_pdf_prints_creators_and_keeps_other_titles():
     record, _ = make_sample_letter(languages=("en",), each=1, exhibits=0)
     row = ROWS[0]._replace(title="霧", title_en="Mist Road", creators=("Ann Lee", "Bo Ek"))
     text = extract_pdf_text(render_letter_pdf({**record, "layout": 6}, write_schedule([row], escaped=True)))
-    assert [words for words in ("Creators", "Ann Lee; Bo Ek", "Mist Road") if words not in text] == []
+    assert [part for part in ("Creators", "Ann Lee; Bo Ek", "Mist Road") if part not in text] == []
 
 
 @pytest.mark.parametrize("escaped", [False, True])

@@ -285,21 +285,21 @@ def test_hidden_members_and_works_leave_no_trace_in_an_edition(coalition, editio
     }
     projection, schedule = project_record(make_record(signatories, works, quorum=quorum), edition, works)
     data = (canonical_json(projection) + schedule).decode()
-    shown = {"addressee": {"public", "addressee"}, "public": {"public"}}[edition]
+    allowed = {"addressee": {"public", "addressee"}, "public": {"public"}}[edition]
     for member in signatories:
         assert member.member_id not in data
-        visible = member.consent in shown
+        visible = member.consent in allowed
         for trace in (*member.names.values(), member.signoff):
             assert (trace in data) is visible
-    visible_ids = {member.member_id for member in signatories if member.consent in shown}
+    visible_ids = {member.member_id for member in signatories if member.consent in allowed}
     for work in works:
-        visible = work.consent in shown and set(work.owners) <= visible_ids
+        visible = work.consent in allowed and set(work.owners) <= visible_ids
         for trace in (work.title, work.titles["en"], *work.identifiers):
             assert (trace in data) is visible
     assert projection["signatories"]["total"] == len(signatories)
     named = projection["signatories"]["named"]
     assert [member["position"] for member in named] == list(range(1, len(named) + 1))
-    order = [member.names["en"] for member in signatories if member.consent in shown]
+    order = [member.names["en"] for member in signatories if member.consent in allowed]
     assert [member["names"]["en"] for member in named] == order
     assert [row.number for row in read_schedule(schedule)] == list(
         range(1, projection["schedule"]["rows"] + 1)
@@ -349,9 +349,9 @@ def test_schedule_csv_round_trips(rows):
     data = write_schedule(rows)
     assert read_schedule(data) == tuple(rows)
     assert write_schedule(read_schedule(data)) == data
-    further = ["creators"] if any(row.creators for row in rows) else []
-    further = ["creators", "in_published_list"] if any(row.in_published_list for row in rows) else further
-    assert next(csv.reader(io.StringIO(data.decode(), newline=""))) == [*COLUMNS, *further]
+    extra = ["creators"] if any(row.creators for row in rows) else []
+    extra = ["creators", "in_published_list"] if any(row.in_published_list for row in rows) else extra
+    assert next(csv.reader(io.StringIO(data.decode(), newline=""))) == [*COLUMNS, *extra]
 
 
 @pytest.mark.parametrize(

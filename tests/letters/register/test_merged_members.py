@@ -43,6 +43,7 @@ def issue_letter(scenario, installation, *signers):
 
 
 def merge(scenario, twin, kept):
+    """Merge the member at index *twin* into the one at index *kept*."""
     ids = {"twin_id": scenario.member_ids[twin], "kept_id": scenario.member_ids[kept]}
     preview_digest = db.read(member_merge.preview_member_merge, scenario.staff, **ids).digest
     db.run(member_merge.merge_members, scenario.staff, shown=preview_digest, **ids)
@@ -74,7 +75,7 @@ def add_outsider(scenario):
 
 @pytest.mark.integration
 def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(scenario, installation, database, tmp_path):
-    issue, (receipt, foreign) = issue_letter(scenario, installation, 0, 3)
+    issue, (receipt, other_receipt) = issue_letter(scenario, installation, 0, 3)
     add_outsider(scenario)
     survivor = signatory(scenario, -1)
     with pytest.raises(NotFound):
@@ -84,16 +85,16 @@ def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(scenario, installati
     assert [reference.issue_id for reference in db.read(service.list_issue_references, survivor)] == [
         issue.id
     ]
-    for act, signoff_id in ((survivor, foreign), (signatory(scenario, 2), receipt)):
+    for act, signoff_id in ((survivor, other_receipt), (signatory(scenario, 2), receipt)):
         with pytest.raises(NotFound):
             db.read(signoffs.get_receipt, act, signoff_id=signoff_id)
     with small_app(tmp_path, database) as app:
-        client, vote = client_of(app, survivor), f"/rounds/{issue.round_id}"
-        for path in (f"/signoffs/{receipt}", f"{vote}/withdraw", f"/issues/{issue.id}/name"):
+        client, round_path = client_of(app, survivor), f"/rounds/{issue.round_id}"
+        for path in (f"/signoffs/{receipt}", f"{round_path}/withdraw", f"/issues/{issue.id}/name"):
             assert client.get(path).status_code == 200, path
         assert f"/issues/{issue.id}" in client.get("/", follow_redirects=True).text
         assert f"/issues/{issue.id}/name" in client.get(f"/issues/{issue.id}").text
-        assert f"{vote}/withdraw" in client.get(f"{vote}/sign").text
+        assert f"{round_path}/withdraw" in client.get(f"{round_path}/sign").text
         document = scenario.withdraw(-1).document
     assert verify_receipt(document)
     assert document["act"]["member"]["id"] == scenario.member_ids[0]
@@ -129,9 +130,9 @@ def test_only_the_survivors_users_inherit_the_addressee_edition(scenario, instal
     issue, _ = issue_letter(scenario, installation, 0)
     merge(scenario, 0, 1)
     survivor = signatory(scenario, 1)
-    by_link = replace(survivor, grant=SimpleNamespace(round_id=issue.round_id))
-    readers = [
+    link_actor = replace(survivor, grant=SimpleNamespace(round_id=issue.round_id))
+    may_read = [
         db.read(service.may_read_edition, act, issue.id, "addressee")
-        for act in (survivor, by_link, signatory(scenario, 2))
+        for act in (survivor, link_actor, signatory(scenario, 2))
     ]
-    assert readers == [True, False, False]
+    assert may_read == [True, False, False]

@@ -68,6 +68,7 @@ def issue_letter(app, scenario, **later):
 
 
 def issue_open_vote(app, scenario, **later):
+    """Sign as members 0 and 1, then issue the letter after the `timedelta` that *later* specifies."""
     tokens = send_request(scenario), send_request(scenario, SILENT, 2)
     for member in (0, 1):
         scenario.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
@@ -112,8 +113,8 @@ def test_link_without_code_shows_only_what_is_public(issued):
     page = issued.open_link(issued.token)
     assert "The association withdrew letter" in page
     assert REASON not in page
-    member = client_with(issued.app, start_code_session(issued.token))
-    assert REASON in issued.open_link(issued.token, member)
+    client = client_with(issued.app, start_code_session(issued.token))
+    assert REASON in issued.open_link(issued.token, client)
 
 
 @pytest.mark.integration

@@ -18,6 +18,7 @@ from tests.signoffs.scenario import AT, EXAMPLE
 
 
 def issued(scenario, installation, days):
+    """Approve and issue the scenario's letter *days* after `AT`, and return the issue."""
     scenario.open()
     scenario.carry()
     scenario.countersign()
@@ -46,16 +47,16 @@ def test_verdict_and_log_of_a_superseded_letter_name_its_successor(database, mak
     db.run(
         service.withdraw_issue, scenario.staff, issue_id=first.id, reason="Wider.", successor=second.reference
     )
-    checked = verification.check_upload(
+    report = verification.check_upload(
         installation.files.get(first.editions[0].file_digest), house=installation
     )
-    result = checked.as_json("en")
+    result = report.as_json("en")
     assert (result["genuine"], result["finding"], result["superseded_by"]) == (
         False,
         "superseded",
         second.reference,
     )
-    assert second.reference in "".join(checked.lines("ja"))
+    assert second.reference in "".join(report.lines("ja"))
     (entry,) = db.read(log.list_log_entries, scenario.staff, kind="letters:letter:superseded")
     assert second.reference.encode() in entry.data
 

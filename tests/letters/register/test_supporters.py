@@ -107,12 +107,16 @@ def test_register_reports_a_supporters_withdrawal_and_name_removal(signed):
 @pytest.mark.integration
 def test_certificate_and_receipt_say_how_a_supporter_signed(signed):
     issued, _ = signed
-    house = issued.app.extensions["rensho-house"]
-    *_, files = db.read(collect_bundle_files, issued.scenario.staff, issue_id=issued.issue.id, house=house)
+    installation = issued.app.extensions["rensho-house"]
+    *_, files = db.read(
+        collect_bundle_files, issued.scenario.staff, issue_id=issued.issue.id, house=installation
+    )
     proof = json.loads(files["association/receipts/supporter-0001-Tide-Guild.json"]())
     receipt = render_receipt_pdf(proof, "en")
-    assert verify_receipt_pdf(receipt, proof, house.log_key.vkey).is_valid
-    assert not verify_receipt_pdf(layout_v2.render_pdf(proof, "en"), proof, house.log_key.vkey).is_valid
+    assert verify_receipt_pdf(receipt, proof, installation.log_key.vkey).is_valid
+    assert not verify_receipt_pdf(
+        layout_v2.render_pdf(proof, "en"), proof, installation.log_key.vkey
+    ).is_valid
     for pdf in (receipt, render_certificate_pdf(get_record(issued))):
         text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
         for part in ("Tide Guild", "sign-on link", "confirmed with a code", "not verified", "Accepted by"):
@@ -121,7 +125,7 @@ def test_certificate_and_receipt_say_how_a_supporter_signed(signed):
 
 @pytest.mark.integration
 def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_scenario):
-    scenario, house = make_scenario(at=datetime.now(UTC)), app.extensions["rensho-house"]
+    scenario, installation = make_scenario(at=datetime.now(UTC)), app.extensions["rensho-house"]
     configure(assurance="standard")
     options = campaigns.LetterOptions(locations=True)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
@@ -129,8 +133,8 @@ def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_sc
     scenario.support("Tide Guild")
     scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=house)
-    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=house)
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     assert record["signatories"]["total"] == 0
     assert set(record["signatories"]["supporters"][0]["location"]) == set(record["languages"])
@@ -144,20 +148,20 @@ def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
     issued = issue_open_vote(app, scenario)
     issued.run(letters.publish_issue)
     client = client_with(app, start_code_session(link.token))
-    page, files = issued.open_link(link.token, client), f"/issues/{issued.issue.id}"
+    page, issue_path = issued.open_link(link.token, client), f"/issues/{issued.issue.id}"
     assert "Remove our name from the public page" in page
     for path in set(re.findall(r'href="(/(?:issues|rounds|signoffs)[^"#]*)', page)):
         assert client.get(path).status_code == 200, path
-    assert f"{files}/public/letter.pdf" in page
-    assert client.get(f"{files}/addressee/letter.pdf").status_code == 404
-    assert client.get(files).status_code == 303
+    assert f"{issue_path}/public/letter.pdf" in page
+    assert client.get(f"{issue_path}/addressee/letter.pdf").status_code == 404
+    assert client.get(issue_path).status_code == 303
 
 
-def test_statements_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, make_scenario, monkeypatch):
+def test_queries_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, make_scenario, monkeypatch):
     monkeypatch.setattr(issuance, "render_letter_pdf", lambda projection, *_: repr(projection).encode())
     monkeypatch.setattr(issuance, "seal_pdf", lambda pdf, *_, **__: pdf)
     issued = issue_open_vote(app, open_vote(make_scenario(at=datetime.now(UTC))))
-    scenario, house = issued.scenario, app.extensions["rensho-house"]
+    scenario, installation = issued.scenario, app.extensions["rensho-house"]
 
     def count_statements(size):
         round_id = db.run(supplements.get_or_open_round, scenario.staff, letter_id=issued.issue.letter_id)
@@ -169,16 +173,16 @@ def test_statements_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app
                 issuance.countersign_and_issue,
                 scenario.officers[0],
                 round_id=round_id,
-                house=house,
+                house=installation,
                 **digests,
             )
-            issuance.seal_issue(scenario.staff, issue_id=issue.id, house=house)
-        db.run(log.sign_checkpoint, scenario.staff, key=house.log_key)
+            issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
+        db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
         with count_queries() as bundling:
-            *_, files = db.read(collect_bundle_files, scenario.staff, issue_id=issue.id, house=house)
+            *_, files = db.read(collect_bundle_files, scenario.staff, issue_id=issue.id, house=installation)
         proofs = [json.loads(fetch()) for path, fetch in files.items() if "/supporter-" in path]
         assert [proof["receipt"]["act"]["id"] for proof in proofs] == [row.signoff_id for row in accepted]
-        assert all(verify_proof_document(proof, house.log_key.vkey).is_valid for proof in proofs)
+        assert all(verify_proof_document(proof, installation.log_key.vkey).is_valid for proof in proofs)
         with count_queries() as withdrawing:
             db.run(letters.withdraw_issue, scenario.staff, issue_id=issue.id, reason="Sent in error")
         return issuing.statements, bundling.statements, withdrawing.statements

@@ -78,11 +78,11 @@ def test_withdrawal_after_numbering_leaves_the_record_and_tally_unchanged(scenar
 def test_register_names_withdrawn_members_according_to_the_edition(scenario, installation):
     issue = reserve_letter(scenario, installation)
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
-    sealed = db.read(service.get_issue, scenario.staff, issue.id).editions
-    files = {item.edition: installation.files.get(item.file_digest) for item in sealed}
+    editions = db.read(service.get_issue, scenario.staff, issue.id).editions
+    files = {item.edition: installation.files.get(item.file_digest) for item in editions}
     for member in range(3):
         scenario.withdraw(member, at=LATER)
-    for item in sealed:
+    for item in editions:
         entry = db.read(lambda s, _a, of=item: service.find_by_digest(s, of.file_digest), scenario.staff)
         assert entry.withdrawn.total == 3
         assert len(entry.withdrawn.named) == {"public": 1, "addressee": 2}[item.edition]
@@ -135,13 +135,13 @@ def test_pages_and_api_count_withdrawals_and_publicly_name_only_consenting_membe
         scenario.withdraw(0, at=LATER)
         scenario.withdraw(1, at=LATER)
         record = db.read(service.get_full_record, scenario.staff, issue.id)
-        named = {item["member"]: item["names"]["en"] for item in record["signatories"]["named"]}
-        shown, hidden = (named[item] for item in scenario.member_ids[:2])
+        names = {item["member"]: item["names"]["en"] for item in record["signatories"]["named"]}
+        public_name, hidden_name = (names[item] for item in scenario.member_ids[:2])
         anonymous, reference = app.test_client(), issue.reference
         for path in (f"/letters/{reference}", f"/verify/{reference}", f"/api/v1/letters/{reference}"):
             page = anonymous.get(path).text
-            assert shown in page, path
-            assert hidden not in page, path
+            assert public_name in page, path
+            assert hidden_name not in page, path
         assert "2 members have withdrawn" in anonymous.get(f"/letters/{reference}").text
         result = json.loads(anonymous.get(f"/api/v1/letters/{reference}").text)["withdrawn_since"]
         assert (result["total"], len(result["named"])) == (2, 1)
@@ -150,13 +150,13 @@ def test_pages_and_api_count_withdrawals_and_publicly_name_only_consenting_membe
             for item in db.read(service.get_issue, scenario.staff, issue.id).editions
             if item.edition == "public"
         )
-        checked = verification.check_upload(installation.files.get(public.file_digest), house=installation)
-        assert checked.genuine
-        assert "2 members have withdrawn" in "\n".join(checked.lines("en"))
-        assert checked.as_json("en")["withdrawn_since"]["total"] == 2
+        report = verification.check_upload(installation.files.get(public.file_digest), house=installation)
+        assert report.genuine
+        assert "2 members have withdrawn" in "\n".join(report.lines("en"))
+        assert report.as_json("en")["withdrawn_since"]["total"] == 2
         staff_client = client_of(app, scenario.staff)
         assert f"2 members have withdrawn their signatures from {reference}" in staff_client.get("/").text
-        staff = staff_client.get(f"/issues/{issue.id}").text
-        assert shown in staff
-        assert hidden in staff
-        assert "Create supplement" in staff
+        staff_page = staff_client.get(f"/issues/{issue.id}").text
+        assert public_name in staff_page
+        assert hidden_name in staff_page
+        assert "Create supplement" in staff_page

@@ -69,6 +69,7 @@ def tsa():
 
 @pytest.fixture(autouse=True)
 def waits(monkeypatch):
+    """Record the seconds that the timestamp client would sleep, without sleeping."""
     seconds = []
     monkeypatch.setattr(timestamps, "sleep", seconds.append)
     return seconds
@@ -163,13 +164,13 @@ def test_client_certificate_is_presented_to_the_timestamp_authority(
 def test_timestamp_authority_entered_in_the_browser_must_have_a_public_address(
     read_settings, monkeypatch, address
 ):
-    tried, settings = fake_dns(monkeypatch, address), read_settings("http://tsa.example")
+    attempts, settings = fake_dns(monkeypatch, address), read_settings("http://tsa.example")
     with pytest.raises(PortalError, match="not on the public internet"):
         timestamps.check_authority(replace(settings, is_tsa_public_only=True))
-    assert tried == []
+    assert attempts == []
     with pytest.raises(PortalError, match="no network"):
         timestamps.check_authority(settings)
-    assert tried == [(address, 80)]
+    assert attempts == [(address, 80)]
 
 
 # --- Responses ---

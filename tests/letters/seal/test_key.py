@@ -35,10 +35,10 @@ def test_expired_seal_certificate_blocks_reserving_and_sealing(scenario, tmp_pat
         db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
     with db.get_database().readers() as session:
         assert session.scalars(sa.select(LetterNumber)).all() == []
-    good = open_test_installation(tmp_path / "good")
-    view = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=good)
+    unexpired = open_test_installation(tmp_path / "good")
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=unexpired)
     with pytest.raises(SealKeyError, match="expired on"):  # the job reports this and is retried
-        issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)
+        issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
 
 
 @pytest.mark.integration
@@ -64,12 +64,12 @@ def test_letter_records_the_seal_key_renewed_after_reservation(scenario, tmp_pat
 def test_seal_health_reports_upcoming_expiry_and_a_missing_key_file(tmp_path):
     installation = make_installation(tmp_path, datetime(2027, 3, 1, tzinfo=UTC))
     at = datetime(2027, 2, 20, tzinfo=UTC)
-    assert [(good, str(message)) for good, message in verification.check_seal_health(installation, at)] == [
+    assert [(is_ok, str(message)) for is_ok, message in verification.check_seal_health(installation, at)] == [
         (False, "The seal certificate expires in 9 days.")
     ]
     (tmp_path / "seal.p12").unlink()
-    ((good, message),) = verification.check_seal_health(installation, at)
-    assert not good
+    ((is_ok, message),) = verification.check_seal_health(installation, at)
+    assert not is_ok
     assert "not found" in str(message)
 
 

@@ -68,8 +68,8 @@ def token(tmp_path_factory):
 def generate_key(session, label, authorities, *, curve, certified):
     """Generate a key in the token and, if *certified*, store its certificate."""
     if curve:
-        named = {Attribute.EC_PARAMS: encode_named_curve_parameters("secp256r1")}
-        parameters = session.create_domain_parameters(pkcs11.KeyType.EC, named, local=True)
+        attributes = {Attribute.EC_PARAMS: encode_named_curve_parameters("secp256r1")}
+        parameters = session.create_domain_parameters(pkcs11.KeyType.EC, attributes, local=True)
         public, _ = parameters.generate_keypair(
             store=True,
             label=label,
@@ -158,12 +158,12 @@ def test_token_key_is_selected_by_label(token):
 
 def test_a_wrong_pin_is_tried_once(token, monkeypatch):
     """A token locks after a few wrong attempts, and readiness pages would retry repeatedly."""
-    wrong = replace(token, pin="0000")
+    bad_token = replace(token, pin="0000")
     with pytest.raises(SealKeyError, match="rejected the PIN in RENSHO_SEAL_PASSPHRASE"):
-        load_token_sealer(wrong)
+        load_token_sealer(bad_token)
     monkeypatch.setattr(pkcs11_signer, "_select_token", lambda _token: pytest.fail("asked again"))
     with pytest.raises(SealKeyError, match="rejected the PIN"):
-        load_token_sealer(wrong)
+        load_token_sealer(bad_token)
 
 
 def test_installation_opens_with_a_token_and_detects_its_removal(token, tmp_path, monkeypatch):
@@ -178,6 +178,8 @@ def test_installation_opens_with_a_token_and_detects_its_removal(token, tmp_path
 
 
 class Unplugged:
+    """A PKCS#11 library from which the token “Curve” has been removed."""
+
     def __init__(self, library):
         self.library = library
 

@@ -42,9 +42,9 @@ def test_self_made_certificate_is_labelled_and_issued_by_its_own_root():
     )
     assert re.fullmatch(r"sha256:[0-9a-f]{64}", sealer.fingerprint)
     assert sealer.not_after > datetime(2036, 1, 1, tzinfo=UTC)
-    own, root = x509.load_pem_x509_certificates(sealer.pem().encode())
-    own.verify_directly_issued_by(root)
-    assert not own.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
+    leaf, root = x509.load_pem_x509_certificates(sealer.pem().encode())
+    leaf.verify_directly_issued_by(root)
+    assert not leaf.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
     assert root.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
 
 
@@ -79,8 +79,8 @@ def test_pdfsig_reports_one_valid_signature_over_the_whole_document(tmp_path):
 
 
 def test_cached_seal_key_signs_like_pyhanko_without_being_reloaded(monkeypatch):
-    own = get_test_sealer().signer
-    assert own.sign_raw(b"letter", "sha384") == SimpleSigner.sign_raw(own, b"letter", "sha384")
-    expected = SimpleSigner.sign_raw(own, b"letter", "sha256")
+    signer = get_test_sealer().signer
+    assert signer.sign_raw(b"letter", "sha384") == SimpleSigner.sign_raw(signer, b"letter", "sha384")
+    expected = SimpleSigner.sign_raw(signer, b"letter", "sha256")
     monkeypatch.delattr(SimpleSigner, "sign_raw")
-    assert own.sign_raw(b"letter", "sha256") == expected
+    assert signer.sign_raw(b"letter", "sha256") == expected

@@ -115,7 +115,7 @@ def test_timestamp_of_another_signature_fails_verification(authorities):
     assert "different signature" in str(verify(swapped, projection, schedule).steps[1].sentence)
 
 
-# --- what the letter says -------------------------------------------------------------------------
+# --- issued letters -------------------------------------------------------------------------------
 
 
 @pytest.fixture
@@ -165,13 +165,13 @@ def test_letter_is_sealed_without_a_timestamp_if_no_authority_responds(issue_wit
 def test_authority_failing_between_editions_leaves_both_without_a_timestamp(
     issue_with_authorities, authorities, monkeypatch
 ):
-    answer, remaining = authorities._stamped, [2]  # Only the first edition gets a time stamp.
+    original, remaining = authorities._stamped, [2]  # Only the first edition gets a time stamp.
 
-    def stops(path, body):
+    def fail_after_first(path, body):
         remaining[0] -= 1
-        return answer(path if remaining[0] >= 1 else "page", body)
+        return original(path if remaining[0] >= 1 else "page", body)
 
-    monkeypatch.setattr(authorities, "_stamped", stops)
+    monkeypatch.setattr(authorities, "_stamped", fail_after_first)
     results = issue_with_authorities(authorities.url + "tsa")
     assert remaining[0] <= 0
     assert [(is_timestamped, has_stamp(data)) for is_timestamped, data in results] == [(False, False)] * 2

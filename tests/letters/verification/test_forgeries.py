@@ -150,8 +150,8 @@ def test_every_genuine_letter_is_accepted(number):
         for lookup in (register, None):
             verdict = verify(issued.pdf, letter.proof, lookup=lookup)
             assert verdict.genuine, describe_steps(verdict)
-        alone = verify(issued.pdf, None)
-        assert (alone.finding, alone.failed) == (VerificationStatus.unknown, ())
+        without_proof = verify(issued.pdf, None)
+        assert (without_proof.finding, without_proof.failed) == (VerificationStatus.unknown, ())
 
 
 def test_letter_with_an_image_is_accepted_on_a_machine_whose_zlib_compresses_differently(monkeypatch):

@@ -41,8 +41,8 @@ def deep():
     """Return a PDF of 2,000 nested pages that share one stream, which decompresses to 1 GB."""
     zeros = zlib.compressobj(9, zlib.DEFLATED, -15)
     block = zeros.compress(bytes(1 << 24)) + zeros.flush(zlib.Z_FULL_FLUSH)  # the same for the next 16 MB
-    check = ((1 << 30) % 65_521 << 16) + 1  # Adler-32 of so many zeros
-    packed = zlib.compress(b"\x78\xda" + 64 * block + b"\x03\x00" + check.to_bytes(4, "big"), 9)
+    checksum = ((1 << 30) % 65_521 << 16) + 1  # Adler-32 of so many zeros
+    packed = zlib.compress(b"\x78\xda" + 64 * block + b"\x03\x00" + checksum.to_bytes(4, "big"), 9)
     objects = [
         b"<< /Type /Catalog /Pages 4 0 R /Names << /EmbeddedFiles << /Names [(record.public.json) 3 0 R (schedule.public.csv) 3 0 R] >> >> >>"
     ]

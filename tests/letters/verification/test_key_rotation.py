@@ -26,19 +26,19 @@ def test_letter_verifies_if_the_log_key_is_rotated_between_reserving_and_sealing
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issued = db.run(
+    issue = db.run(
         issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old_installation
     )
     seed = old_installation.settings.keys_dir / "log.seed"
     rotate_log_key(seed, old_installation.log_key.origin)
     seed.with_name(PREVIOUS_SEED_FILE).unlink()
     new_installation = replace(open_installation(old_installation.settings), sealer=get_test_sealer())
-    issuance.seal_issue(scenario.staff, issue_id=issued.id, house=new_installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=new_installation)
     db.run(log.sign_checkpoint, scenario.staff, key=new_installation.log_key)
     path = tmp_path / "letter.pdf"
     path.write_bytes(
         new_installation.files.get(
-            db.read(service.get_issue, scenario.staff, issued.id).editions[0].file_digest
+            db.read(service.get_issue, scenario.staff, issue.id).editions[0].file_digest
         )
     )
     result = verification.check_file(path, house=new_installation)
@@ -50,8 +50,8 @@ def test_old_letter_verifies_online_and_offline_after_key_rotation(scenario, tmp
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issued = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old)
-    issuance.seal_issue(scenario.staff, issue_id=issued.id, house=old)
+    reservation = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old)
+    issuance.seal_issue(scenario.staff, issue_id=reservation.id, house=old)
     db.run(log.sign_checkpoint, scenario.staff, key=old.log_key)
 
     seed = old.settings.keys_dir / "log.seed"
@@ -65,7 +65,7 @@ def test_old_letter_verifies_online_and_offline_after_key_rotation(scenario, tmp
     db.run(lambda s, a: log.append(s, a, "jobs:test:done", "y", {}), scenario.staff)
     db.run(log.sign_checkpoint, scenario.staff, key=new.log_key)
 
-    issue = db.read(service.get_issue, scenario.staff, issued.id)
+    issue = db.read(service.get_issue, scenario.staff, reservation.id)
     path = tmp_path / "letter.pdf"
     path.write_bytes(new.files.get(issue.editions[0].file_digest))
     online = verification.check_file(path, house=new)

@@ -41,6 +41,7 @@ def file(tmp_path):
 
 @pytest.fixture
 def killed(monkeypatch):
+    """Make every subprocess fail as if it had been killed."""
     monkeypatch.setattr(subprocess, "run", partial(fail, KILLED))
 
 
@@ -81,8 +82,8 @@ def test_memory_error_while_parsing_is_not_reported_as_an_alteration(monkeypatch
 @pytest.mark.usefixtures("killed")
 def test_verify_command_exits_with_3_if_the_file_could_not_be_checked(file):
     result = run_command(file.parent, "verify", "--offline", "--json", file)
-    answer = json.loads(result.stdout)
-    assert (result.returncode, answer["finding"], answer["genuine"]) == (3, "not_checked", False)
+    report = json.loads(result.stdout)
+    assert (result.returncode, report["finding"], report["genuine"]) == (3, "not_checked", False)
 
 
 def test_verify_receipt_command_exits_with_3_if_the_file_could_not_be_checked(file, monkeypatch):
@@ -103,12 +104,12 @@ def test_verify_page_gives_no_verdict_if_the_file_could_not_be_checked(app, monk
 
 
 def test_upload_check_has_a_short_timeout_and_offline_check_a_long_one(file, monkeypatch, app):
-    waits = []
-    monkeypatch.setattr(subprocess, "run", lambda *_, timeout, **__: waits.append(timeout) or fail(KILLED))
+    timeouts = []
+    monkeypatch.setattr(subprocess, "run", lambda *_, timeout, **__: timeouts.append(timeout) or fail(KILLED))
     service.check_file_offline(file, certificate=None, vkey=None, proof=None)
     service.check_upload(b"%PDF-", house=app.extensions["rensho-house"])
-    assert waits[0] >= 600
-    assert waits[1] <= 20
+    assert timeouts[0] >= 600
+    assert timeouts[1] <= 20
 
 
 @pytest.mark.integration

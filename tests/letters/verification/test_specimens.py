@@ -108,14 +108,14 @@ def test_genuine_letter_exits_with_3_if_the_qr_library_changes(layout, tmp_path,
     assert run_command(tmp_path, *command).returncode == 0
     change_qr_padding(monkeypatch)
     result = run_command(tmp_path, *command)
-    answer = json.loads(result.stdout)
-    assert (result.returncode, answer["finding"], result.stderr) == (3, "not_checked", "")
-    assert "does not render documents as the version that issued it did" in answer["sentence"]
-    passed = [step["name"] for step in answer["steps"] if step["outcome"] == "passed"]
+    report = json.loads(result.stdout)
+    assert (result.returncode, report["finding"], result.stderr) == (3, "not_checked", "")
+    assert "does not render documents as the version that issued it did" in report["sentence"]
+    passed = [step["name"] for step in report["steps"] if step["outcome"] == "passed"]
     assert passed == ["signature", "coverage", "docmdp", "log"]
 
 
-def test_changed_rendering_neither_confirms_a_letter_nor_excuses_a_forgery(app, monkeypatch):
+def test_changed_rendering_leaves_a_letter_unchecked_but_still_detects_forgeries(app, monkeypatch):
     edition, proof = issue_letter(LAYOUT)
     _, other_proof = issue_letter(OLDEST_LAYOUT)
     resealed = seal_pdf(edition.unsealed, get_test_sealer("another"), reason="Issued", at=AT)
@@ -145,7 +145,7 @@ def test_letter_in_a_newer_layout_is_not_checked_only_if_the_association_sealed_
 
 
 @pytest.mark.parametrize("layout", [2, LAYOUT + 1, "5", True, None, [5]])
-def test_layout_without_a_specimen_excuses_nothing(layout, monkeypatch):
+def test_layout_without_a_specimen_never_counts_as_changed(layout, monkeypatch):
     change_qr_padding(monkeypatch)
     assert not LETTERS.is_changed(layout)
 
@@ -176,11 +176,11 @@ def normalize(name):
 @pytest.mark.integration
 def test_specimens_use_every_font_and_import_only_pinned_packages():
     command = [sys.executable, "-m", "tests.letters.verification.observe_rendering"]
-    seen = json.loads(subprocess.run(command, cwd=ROOT, capture_output=True, check=True).stdout)
-    assert set(seen["fonts"]) == set(load_font_catalogue())
+    loaded = json.loads(subprocess.run(command, cwd=ROOT, capture_output=True, check=True).stdout)
+    assert set(loaded["fonts"]) == set(load_font_catalogue())
 
     owners = packages_distributions()
-    imported = {normalize(owner) for module in seen["modules"] for owner in owners.get(module, ())}
+    imported = {normalize(owner) for module in loaded["modules"] for owner in owners.get(module, ())}
     declared = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["dependencies"]
     pinned = {normalize(line) for line in declared if "==" in line}
     assert {"segno", "reportlab", "uharfbuzz"} <= imported

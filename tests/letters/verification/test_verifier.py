@@ -104,11 +104,11 @@ def sample_offsets(data, count):
 @pytest.mark.integration
 @pytest.mark.parametrize("proof", [True, False], ids=["with proof", "without proof"])
 def test_letter_with_any_byte_changed_fails_verification(proof):
-    data, _, _, text = make_sealed_letter()
+    data, _, _, proof_text = make_sealed_letter()
     for offset in sample_offsets(data, 200):
         changed = bytearray(data)
         changed[offset] ^= 1 << random.Random(offset).randrange(8)
-        verdict = verify(bytes(changed), text if proof else "")
+        verdict = verify(bytes(changed), proof_text if proof else "")
         assert not verdict.genuine
         # The signature or coverage step detects the change without the register or the log.
         seal_failures = {S.signature, S.coverage} & set(verdict.failed)
@@ -195,10 +195,10 @@ def test_trusting_the_forgers_certificate_still_fails_the_record_and_log_steps()
 
 def test_letter_resealed_with_the_same_key_fails_the_log_step():
     _, projection, schedule, _ = make_sealed_letter()
-    again = seal_pdf(
+    resealed = seal_pdf(
         render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT.replace(day=22)
     )
-    verdict = verify(again)
+    verdict = verify(resealed)
     assert verdict.failed == (S.log,)
     assert "does not match the issued file" in str(verdict.step(S.log).sentence)
 
@@ -384,10 +384,10 @@ def test_invalid_embedded_record_fails_the_record_step(change, message):
 def test_rendering_error_is_reported_in_the_record_step():
     data = make_sealed_letter()[0]
 
-    def breaks(*_):
+    def fail_to_render(*_):
         raise RuntimeError
 
-    assert "cannot be regenerated" in str(verify(data, render=breaks).step(S.record).sentence)
+    assert "cannot be regenerated" in str(verify(data, render=fail_to_render).step(S.record).sentence)
 
 
 # --- the log --------------------------------------------------------------------------------------
@@ -395,21 +395,21 @@ def test_rendering_error_is_reported_in_the_record_step():
 
 def test_log_entry_that_does_not_match_the_letter_fails_the_log_step():
     data, projection, schedule, _ = make_sealed_letter()
-    good = json.loads(make_log_entry(data, projection, schedule))["payload"]
-    edition = good["editions"]["addressee"]
+    valid = json.loads(make_log_entry(data, projection, schedule))["payload"]
+    edition = valid["editions"]["addressee"]
     cases = [
         ({"kind": "letters:letter:reserved"}, "not for an issued letter"),
-        ({"payload": good | {"editions": {}}}, "does not match the issued file"),
-        ({"payload": good | {"reference": "FCA-2026-0002"}}, "does not match the embedded record"),
-        ({"payload": good | {"commitment": "sha256:0"}}, "does not match the embedded record"),
-        ({"payload": good | {"rehearsal": True}}, "does not match the embedded record"),
-        ({"payload": good | {"editions": {"public": edition}}}, "does not match the embedded record"),
+        ({"payload": valid | {"editions": {}}}, "does not match the issued file"),
+        ({"payload": valid | {"reference": "FCA-2026-0002"}}, "does not match the embedded record"),
+        ({"payload": valid | {"commitment": "sha256:0"}}, "does not match the embedded record"),
+        ({"payload": valid | {"rehearsal": True}}, "does not match the embedded record"),
+        ({"payload": valid | {"editions": {"public": edition}}}, "does not match the embedded record"),
         (
-            {"payload": good | {"editions": {"addressee": edition | {"projection": "sha256:0"}}}},
+            {"payload": valid | {"editions": {"addressee": edition | {"projection": "sha256:0"}}}},
             "does not match the embedded record",
         ),
         (
-            {"payload": good | {"editions": {"addressee": edition | {"schedule": "sha256:0"}}}},
+            {"payload": valid | {"editions": {"addressee": edition | {"schedule": "sha256:0"}}}},
             "does not match the embedded record",
         ),
         ({"payload": []}, "cannot be read"),
@@ -431,8 +431,8 @@ def test_proof_from_another_log_fails_the_log_step():
 
 def test_proof_without_its_log_entry_is_rejected():
     data, _, _, proof = make_sealed_letter()
-    without = "\n".join(line for line in proof.split("\n") if not line.startswith("extra "))
-    assert "does not include the log entry" in str(verify(data, without).step(S.log).sentence)
+    stripped = "\n".join(line for line in proof.split("\n") if not line.startswith("extra "))
+    assert "does not include the log entry" in str(verify(data, stripped).step(S.log).sentence)
 
 
 @pytest.mark.parametrize(
@@ -500,6 +500,7 @@ class Registered:
 
 
 def register_of(data, projection, state="published", reason=None):
+    """Return a register lookup that contains only the file *data*."""
     entry = Registered(projection["reference"], projection["edition"], state, reason, projection)
     return lambda digest: entry if digest == digest_bytes(data) else None
 
@@ -526,9 +527,9 @@ def test_register_lookup_reports_the_letters_state_and_reason(state, finding):
 
 def test_validly_sealed_but_unregistered_letter_is_reported_as_altered():
     data, projection, schedule, _ = make_sealed_letter()
-    again = seal_pdf(render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT)
-    proof = make_log_proof(make_log_entry(again, projection, schedule))
-    verdict = verify(again, proof, register=register_of(data, projection))
+    resealed = seal_pdf(render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT)
+    proof = make_log_proof(make_log_entry(resealed, projection, schedule))
+    verdict = verify(resealed, proof, register=register_of(data, projection))
     assert verdict.failed == (S.register,)
     assert verdict.finding is VerificationStatus.altered
 
@@ -540,7 +541,7 @@ def test_verdict_identifies_a_rehearsal_letter():
     assert "rehearsal" in str(verdict.message)
 
 
-# --- in the sandbox --------- ----------------------------------------------------------------------
+# --- in the sandbox -------------------------------------------------------------------------------
 
 
 def verify_in_sandbox(path, proof, **more):
@@ -571,12 +572,12 @@ def test_sandbox_returns_the_same_verdict_as_in_process_verification(tmp_path):
 def test_sandbox_environment_has_no_portal_secrets(tmp_path, monkeypatch):
     for name in ("RENSHO_SECRET_KEY", "DATABASE_URL"):
         monkeypatch.setenv(name, "hush")
-    given, run = [], subprocess.run
-    monkeypatch.setattr(subprocess, "run", lambda *args, **kw: given.append(kw["env"]) or run(*args, **kw))
+    envs, run = [], subprocess.run
+    monkeypatch.setattr(subprocess, "run", lambda *args, **kw: envs.append(kw["env"]) or run(*args, **kw))
     data, _, _, proof = make_sealed_letter()
     (tmp_path / "letter.pdf").write_bytes(data)
     assert verify_in_sandbox(tmp_path / "letter.pdf", proof).genuine
-    assert "hush" not in given[-1].values()
+    assert "hush" not in envs[-1].values()
 
 
 @pytest.mark.asvs("15.2.2", "16.5.3")
@@ -620,17 +621,17 @@ def test_decompression_bomb_is_not_reported_as_genuine(tmp_path):
 
 def test_verdict_round_trips_through_json():
     verdict = verify(make_sealed_letter()[0] + b"\n")
-    again = deserialize_verdict(json.loads(json.dumps(serialize_verdict(verdict))))
-    assert again == verdict
-    assert [step.sentence.render("ja") for step in again.steps]
+    restored = deserialize_verdict(json.loads(json.dumps(serialize_verdict(verdict))))
+    assert restored == verdict
+    assert [step.sentence.render("ja") for step in restored.steps]
 
 
 @pytest.mark.parametrize("edition", EditionKind)
 def test_letter_with_footnotes_and_a_coalition_sentence_verifies(edition):
     blocks = [{"id": "p1", "kind": "paragraph", "text": "We *insist*.^[See Annex A.]"}]
     sections = [{"id": "facts", "heading": "Facts", "blocks": blocks}]
-    wanted = {"categories": True, "flagships": [{"member": "m2", "works": []}, {"member": "m4", "works": []}]}
-    changes = {"sections": {"en": sections, "ja": sections}, "coalition": wanted}
+    option = {"categories": True, "flagships": [{"member": "m2", "works": []}, {"member": "m4", "works": []}]}
+    changes = {"sections": {"en": sections, "ja": sections}, "coalition": option}
     projection, schedule = make_example_projection(edition, **changes)
     data = seal_pdf(render_letter_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT)
     proof = make_log_proof(make_log_entry(data, projection, schedule))
