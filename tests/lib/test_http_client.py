@@ -65,18 +65,18 @@ def test_malformed_or_unsafe_url_is_rejected(url: str) -> None:
 
 def fake_dns(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str, int]]:
     """Resolve every name to *addresses* and refuse all connections. Return the list of attempts."""
-    tried: list[tuple[str, int]] = []
+    attempts: list[tuple[str, int]] = []
 
     def lookup(host, port, **_):
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port)) for address in addresses]
 
     def connect(address, timeout):
-        tried.append(address)
+        attempts.append(address)
         raise ConnectionRefusedError("tests reach no network")
 
     monkeypatch.setattr(http_client.socket, "getaddrinfo", lookup)
     monkeypatch.setattr(http_client.socket, "create_connection", connect)
-    return tried
+    return attempts
 
 
 def send_get(url: str, **options) -> http_client.OutboundResponse:
@@ -87,18 +87,18 @@ def send_get(url: str, **options) -> http_client.OutboundResponse:
 
 @pytest.mark.asvs("1.3.6")
 def test_host_with_any_private_ip_is_rejected_before_connecting(monkeypatch) -> None:
-    tried = fake_dns(monkeypatch, "1.1.1.1", "169.254.169.254")
+    attempts = fake_dns(monkeypatch, "1.1.1.1", "169.254.169.254")
     with pytest.raises(OSError, match="not public"):
         send_get("https://login.example/x")
-    assert tried == []
+    assert attempts == []
 
 
 @pytest.mark.asvs("1.3.6", "12.3.2")
 def test_connection_uses_the_ip_that_was_checked(monkeypatch) -> None:
-    tried = fake_dns(monkeypatch, "1.1.1.1")
+    attempts = fake_dns(monkeypatch, "1.1.1.1")
     with pytest.raises(ConnectionRefusedError):
         send_get("https://login.example:8443/x")
-    assert tried == [("1.1.1.1", 8443)]
+    assert attempts == [("1.1.1.1", 8443)]
 
 
 @pytest.mark.parametrize(
@@ -194,10 +194,10 @@ def test_the_next_address_is_tried_if_one_fails(monkeypatch) -> None:
 
 
 def test_open_socket_checks_every_address_before_connecting(monkeypatch) -> None:
-    tried = fake_dns(monkeypatch, "1.1.1.1", "10.0.0.1")
+    attempts = fake_dns(monkeypatch, "1.1.1.1", "10.0.0.1")
     with pytest.raises(http_client.AddressNotAllowedError):
         http_client.open_socket("mail.example", 587, seconds=1)
-    assert tried == []
+    assert attempts == []
 
 
 @pytest.mark.parametrize(

@@ -79,11 +79,11 @@ def test_quorum_meter_parts_are_proportional(width):
     chart = assert_valid_chart(
         draw_meters([QuorumMeter("two thirds", 3, 6, 9, "3 of 6")], said=CHART_LABELS, **LEGEND, width=width)
     )
-    (have,) = find_shapes(chart, "fill-have")[1:]  # The first is in the legend.
+    (filled,) = find_shapes(chart, "fill-have")[1:]  # The first is in the legend.
     (track,) = find_shapes(chart, "track")
-    need = find_shapes(chart, "need")[-1].parts[0][0][0]
-    assert have.width == pytest.approx(track.width / 3)
-    assert need == pytest.approx(track.x + track.width * 2 / 3)
+    quorum_x = find_shapes(chart, "need")[-1].parts[0][0][0]
+    assert filled.width == pytest.approx(track.width / 3)
+    assert quorum_x == pytest.approx(track.x + track.width * 2 / 3)
     assert "3 of 6" in get_label_texts(chart)
 
 
@@ -176,10 +176,10 @@ COUNTS = st.dictionaries(
 def test_binning_by_year_preserves_totals(counts):
     bins, rows = bin_by_year(counts)
     for label, by_year in counts.items():
-        row, other = rows[label]
+        row, undated = rows[label]
         assert len(row) == len(bins)
-        assert sum(row) + other == sum(by_year.values())
-        assert other == by_year.get(None, 0)
+        assert sum(row) + undated == sum(by_year.values())
+        assert undated == by_year.get(None, 0)
 
 
 @given(COUNTS, WIDTHS)

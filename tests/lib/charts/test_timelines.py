@@ -42,6 +42,7 @@ def draw_approvals(approvals, *, width=DESKTOP_WIDTH, words=CAPTIONS, **changes)
 
 
 def days(*counts):
+    """Convert (days since opening, approvals) pairs to (time, approvals) pairs."""
     return [(OPENED + timedelta(days=day), count) for day, count in counts]
 
 
@@ -67,7 +68,7 @@ def test_approval_line_steps_at_time_of_each_approval(width):
     assert end == (deadline.parts[0][0][0], grid["12"])
     middle = start[0] + (end[0] - start[0]) / 2
     assert (middle, grid["6"]) in line.parts[0]
-    assert (middle, grid["0"]) in line.parts[0]  # level until then
+    assert (middle, grid["0"]) in line.parts[0]  # the line is flat until the approval
     assert find_shapes(chart, "quorum")[0].parts[0][0][1] == pytest.approx(
         grid["9"] + (grid["6"] - grid["9"]) / 3
     )
@@ -127,8 +128,8 @@ def test_date_ticks_use_association_time_zone():
     chart = draw_approvals([], opened=late, deadline=late + timedelta(days=2), until=late)
     utc = draw_approvals([], opened=late.astimezone(UTC), deadline=late + timedelta(days=2), until=late)
     ticks = [shape for shape in find_shapes(chart, "axis") if shape.parts[0][0][0] == shape.parts[0][1][0]]
-    others = [shape for shape in find_shapes(utc, "axis") if shape.parts[0][0][0] == shape.parts[0][1][0]]
-    assert ticks[0].parts[0][0][0] < others[0].parts[0][0][0]
+    utc_ticks = [shape for shape in find_shapes(utc, "axis") if shape.parts[0][0][0] == shape.parts[0][1][0]]
+    assert ticks[0].parts[0][0][0] < utc_ticks[0].parts[0][0][0]
 
 
 def test_chart_of_500_approvals_is_small_and_ends_at_true_count():
@@ -140,7 +141,7 @@ def test_chart_of_500_approvals_is_small_and_ends_at_true_count():
     top = next(shape.y for shape in chart.shapes if shape.look == "label" and shape.text == "600") - 4.5
     bottom = next(shape.y for shape in chart.shapes if shape.look == "label" and shape.text == "0") - 4.5
     assert line.parts[0][-1][1] == pytest.approx(bottom + (top - bottom) * 500 / 600)
-    assert len(line.parts[0]) > 300  # it climbs, and does not jump
+    assert len(line.parts[0]) > 300  # the line has many small steps
     assert len(render_svg(chart)) < 30_000
 
 

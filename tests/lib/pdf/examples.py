@@ -108,8 +108,8 @@ def make_sections(language: str) -> list[dict[str, Any]]:
         {"id": name, "heading": heading, "blocks": [{"id": f"{name}1", "kind": "paragraph", "text": text}]}
         for name, heading, text in paragraphs
     ]
-    asks = "以下の各項を要請いたします。" if japanese else "We therefore ask your company:"
-    blocks: list[dict[str, Any]] = [{"id": "ask", "kind": "paragraph", "text": asks}]
+    intro = "以下の各項を要請いたします。" if japanese else "We therefore ask your company:"
+    blocks: list[dict[str, Any]] = [{"id": "ask", "kind": "paragraph", "text": intro}]
     for number, (english, other, deadline) in enumerate(DEMANDS, 1):
         text = other if japanese else english
         blocks.append(

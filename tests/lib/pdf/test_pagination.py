@@ -23,7 +23,7 @@ FRAME = PageFrame(left=70, right=520, bottom=100, top=700, first_top=650)
 
 @dataclass
 class Lines:
-    """A block of plain slices."""
+    """A stub `FlowBlock` with *count* slices of equal height."""
 
     count: int
     height: float = 10.0
@@ -138,8 +138,8 @@ def get_line_width(text, number):
 
 @pytest.mark.parametrize("justify", [True, False])
 def test_spacing_is_added_between_japanese_and_latin_within_margin(justify):
-    words = "映像モデルReel2の学習に会員のABC作品が用いられたことを2026年に確認した。" * 6
-    text = TextBlock(words, get_serif_family("ja"), 10.5, 17.5, justify=justify)
+    source = "映像モデルReel2の学習に会員のABC作品が用いられたことを2026年に確認した。" * 6
+    text = TextBlock(source, get_serif_family("ja"), 10.5, 17.5, justify=justify)
     count = len(text.measure(43 * 10.5))
     assert any(glyph.advance > 1000 for runs, _, _ in text._lines for run in runs for glyph in run.glyphs)
     for number in range(count):
@@ -153,11 +153,11 @@ def test_spacing_is_added_between_japanese_and_latin_within_margin(justify):
 def test_repeated_latin_word_is_spaced_only_next_to_japanese_letters():
     text = TextBlock("会員ABC作品、ABC、作品", get_serif_family("ja"), 10, 17)
     text.measure(400)
-    after = [
+    gaps = [
         glyph.advance - natural.advance
-        for run, own in zip(
+        for run, natural_run in zip(
             text._lines[0][0], get_serif_family("ja").runs("会員ABC作品、ABC、作品"), strict=True
         )
-        for glyph, natural in zip(run.glyphs, own.glyphs, strict=True)
+        for glyph, natural in zip(run.glyphs, natural_run.glyphs, strict=True)
     ]
-    assert [n for n, added in enumerate(after) if added] == [1, 4]  # 員|A and C|作
+    assert [n for n, added in enumerate(gaps) if added] == [1, 4]  # 員|A and C|作

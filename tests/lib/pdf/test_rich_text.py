@@ -38,10 +38,10 @@ def render_pdf(blocks):
 
 @given(JAPANESE, st.lists(st.integers(0, 150), max_size=5), st.booleans())
 def test_style_changes_do_not_affect_line_breaks(text, cuts, justify):
-    places = [0, *sorted(min(cut, len(text)) for cut in cuts), len(text)]
+    offsets = [0, *sorted(min(cut, len(text)) for cut in cuts), len(text)]
     pieces = [
         TextSpan(text[start:end], (get_serif_family("ja"), get_emphasis_family("ja"))[n % 2])
-        for n, (start, end) in enumerate(pairwise(places))
+        for n, (start, end) in enumerate(pairwise(offsets))
     ]
     plain = TextBlock(text, get_serif_family("ja"), 10.5, 17, justify=justify)
     mixed = styled(*pieces, justify=justify)

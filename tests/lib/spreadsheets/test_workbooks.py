@@ -186,7 +186,7 @@ def test_ods_formulas_and_links_to_other_files_affect_only_their_cells():
     assert (get_rows(table), get_codes(table)) == ([["Thaw", "#CALC!"]], {"uncalculated-formulas"})
 
 
-def test_ods_layout_is_reported():
+def test_ods_banners_hidden_and_struck_rows_and_active_sheet_are_reported():
     styles = '<style:style style:name="x"><style:text-properties style:text-line-through-style="solid"/></style:style>'
     struck = '<table:table-cell table:style-name="x"><text:p>Thaw</text:p></table:table-cell>'
     banner = '<table:table-cell table:number-columns-spanned="2"><text:p>Films</text:p></table:table-cell>'
@@ -277,9 +277,9 @@ def build_xls(cells=((0, 0, 1917),), *, settings=b"", names=("Workbook",), last_
             FREE,
             FREE,
             1 if kind == 5 else FREE,
-            *place,
+            *extent,
         )
-        for name, kind, *place in entries
+        for name, kind, *extent in entries
     )
     return header + table + directory.ljust(512, b"\0") + stream
 

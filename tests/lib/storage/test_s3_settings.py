@@ -59,7 +59,7 @@ def test_requests_use_the_session_token_and_the_virtual_host(open_store):
     assert "X-Amz-Security-Token=token" in url
 
 
-def test_an_iam_role_must_be_chosen_and_excludes_a_key(open_store):
+def test_either_an_iam_role_or_a_key_is_required_but_not_both(open_store):
     assert "access_key_id" not in open_store(RENSHO_FILES_IAM_ROLE="yes").config
     with pytest.raises(InvalidSettingError, match="RENSHO_FILES_KEY"):
         open_store()

@@ -102,11 +102,11 @@ def test_file_referenced_during_cleanup_is_not_lost(store: FileStore):
     """The writer finds the old file, cleanup quarantines it, and then the writer's row is committed."""
     digest = store.put(b"left by a failed request")
 
-    def needed() -> set[str]:
+    def list_referenced() -> set[str]:
         store.put(b"left by a failed request")
         return set()
 
-    assert store.sweep(needed, NOW + ORPHAN_MIN_AGE + timedelta(hours=5)) == 1
+    assert store.sweep(list_referenced, NOW + ORPHAN_MIN_AGE + timedelta(hours=5)) == 1
     store.sweep(lambda: {digest}, AFTER_QUARANTINE)  # The row is now committed.
     assert store.get(digest) == b"left by a failed request"
 
@@ -114,11 +114,11 @@ def test_file_referenced_during_cleanup_is_not_lost(store: FileStore):
 def test_interrupted_write_leaves_no_partial_file(tmp_path, monkeypatch):
     store = FileStore(FolderBackend(tmp_path))
 
-    def full(_handle) -> None:
+    def raise_disk_full(_handle) -> None:
         raise OSError(28, "No space left on device")
 
     with monkeypatch.context() as patch:
-        patch.setattr("portal.lib.storage.backend.os.fsync", full)
+        patch.setattr("portal.lib.storage.backend.os.fsync", raise_disk_full)
         with pytest.raises(StorageUnavailableError):
             store.put(b"a file")
     assert not store.is_intact(digest_bytes(b"a file"))
@@ -175,12 +175,12 @@ def test_installation_stores_files_in_configured_bucket(bucket: str, tmp_path):
     names = {entry.name for entry in s3.open_test_bucket(bucket).names()}
     assert {f"files/{object_name(exhibit)}", f"passing/{object_name(temporary)}"} <= names
     assert not (tmp_path / "files").exists()
-    word = (
+    word_digest = (
         WordUploadStore(installation.passing)
         .get_member_store(make_actor(Role.manager, member_id="a" * 32))
         .put(b"a Word file")
     )
-    assert not installation.passing.is_intact(word)
+    assert not installation.passing.is_intact(word_digest)
     WordUploadStore(installation.passing).sweep(system_actor(NOW + timedelta(hours=30)))
     assert not any("word/" in entry.name for entry in installation.passing.place.names())
 

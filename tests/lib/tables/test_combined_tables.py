@@ -45,10 +45,10 @@ def test_sheets_with_the_same_headings_are_read_together():
         [["Spring list"], ["Second half"], ["Year", "Title"], [2002, "Elm"], [2001, "Ash"]],
         [["Title", "ISBN"], ["Oak"]],
     )
-    together = "/".join(read_table(data, WORKS_SCHEMA).layout.matching_sheets)
-    table = read_table(data, WORKS_SCHEMA, select(together))
+    selection = "/".join(read_table(data, WORKS_SCHEMA).layout.matching_sheets)
+    table = read_table(data, WORKS_SCHEMA, select(selection))
     report = table.build_report(failed=0)
-    assert (together, list(table.cells["title"])) == ("Sheet1/Sheet2", ["Ash", "Elm", "Ash"])
+    assert (selection, list(table.cells["title"])) == ("Sheet1/Sheet2", ["Ash", "Elm", "Ash"])
     assert report.total == report.imported + len(report.skipped) == 7
     assert {"added-sheet", "other-sheets", "repeated-rows"} <= {notice.code for notice in report.notices}
 
@@ -64,8 +64,8 @@ def test_signers_are_read_from_several_sheets_and_unknown_sheet_is_rejected():
 
 def test_error_report_of_combined_sheets_marks_the_right_row():
     data = build_xlsx([["Title", "Year"], ["Ash", 2001]], [["Title", "Year"], [None, 2002], ["Elm", 2003]])
-    how = ReadOptions("xlsx", "", "Sheet1/Sheet2")
-    report = write_error_report(data, how, 0, [RowProblem(line=4, column="", sentence=msg("Name"))], "en")
+    options = ReadOptions("xlsx", "", "Sheet1/Sheet2")
+    report = write_error_report(data, options, 0, [RowProblem(line=4, column="", sentence=msg("Name"))], "en")
     assert open_table(report.data, max_rows=9).grid.rows(3, 4) == (("Name", "", "2002"),)
 
 

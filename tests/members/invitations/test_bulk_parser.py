@@ -125,7 +125,7 @@ def test_common_invitation_list_layouts_are_read_without_notice(text, as_file):
 
 
 @pytest.mark.parametrize("first", ["hoshi,,Io Park,Signatory", "hoshi,io.hoshi.example,Io Park,CEO"])
-def test_a_first_line_without_an_address_is_an_error(first):
+def test_first_line_without_an_email_address_is_an_error(first):
     parsed = read_invitation_table(f"{first}\ntsuki,noa@tsuki.example,Noa Kent,CEO")
     assert [(line.line, bool(line.problems)) for line in parsed.lines] == [(1, True), (2, False)]
     assert (parsed.report.imported, parsed.report.failed) == (1, 1)

@@ -56,7 +56,7 @@ def test_accepted_handover_transfers_roles_and_ends_old_seat(world):
     assert (
         db.read(members.get_pending_successor, world.manager, seat_id=world.seat.id) == "next@mizuki.example"
     )
-    assert world.load_seat().ended_at is None  # until it is accepted nothing changes
+    assert world.load_seat().ended_at is None  # Nothing changes until acceptance.
     with pytest.raises(Conflict):
         hand_over(world.manager, world.seat, "third@mizuki.example")
     new_seat = accept()
@@ -110,10 +110,10 @@ def test_managers_removing_each_other_concurrently_leaves_one(world):
 
     second = make_person("m2@mizuki.example", "M")
     seat = give_seat(second, world.member, Role.manager)
-    other = actor_for(second, Role.manager, member=world.member)
+    other_manager = actor_for(second, Role.manager, member=world.member)
     results = run_concurrently(
         lambda: db.run(members.end_seat, world.manager, seat_id=seat.id) or "ended",
-        lambda: db.run(members.end_seat, other, seat_id=world.boss_seat.id) or "ended",
+        lambda: db.run(members.end_seat, other_manager, seat_id=world.boss_seat.id) or "ended",
     )
     assert results.count("ended") == 1
     assert (
@@ -128,9 +128,9 @@ def test_handover_rejects_invalid_address_wrong_actor_and_ended_seat(world):
     with pytest.raises(ValidationError):
         hand_over(world.manager, world.seat, "no address")
     other = make_member("b", "B Inc.", "", "")
-    theirs = give_seat(make_person("x@b.example", "X"), other, Role.viewer)
+    other_seat = give_seat(make_person("x@b.example", "X"), other, Role.viewer)
     with pytest.raises(NotFound):
-        hand_over(world.manager, theirs)
+        hand_over(world.manager, other_seat)
     with pytest.raises(Forbidden):
         hand_over(actor_for(world.clerk, Role.signatory, member=world.member), world.seat)
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)

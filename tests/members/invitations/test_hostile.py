@@ -69,7 +69,7 @@ def test_only_one_of_concurrent_accept_decline_and_redirect_succeeds(mizuki, inb
     barrier = threading.Barrier(3)
     outcomes = []
 
-    def answer(action):
+    def respond(action):
         barrier.wait()
         try:
             action()
@@ -84,7 +84,7 @@ def test_only_one_of_concurrent_accept_decline_and_redirect_succeeds(mizuki, inb
             members.redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"
         ),
     )
-    threads = [threading.Thread(target=answer, args=(way,)) for way in actions]
+    threads = [threading.Thread(target=respond, args=(answer,)) for answer in actions]
     [thread.start() for thread in threads]
     [thread.join(60) for thread in threads]
     assert outcomes.count("done") == 1, outcomes
@@ -102,9 +102,9 @@ def test_revoked_invitation_cannot_be_accepted(mizuki, inbox):
 def test_invitation_can_be_accepted_until_one_second_before_expiry(mizuki, inbox):
     invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    for late in (timedelta(days=14), timedelta(days=14, seconds=1)):
+    for delay in (timedelta(days=14), timedelta(days=14, seconds=1)):
         with pytest.raises(Conflict, match="expired"):
-            accept(token, AT + late)
+            accept(token, AT + delay)
     accept(token, AT + timedelta(days=14) - timedelta(seconds=1))
 
 
@@ -134,9 +134,8 @@ def test_redirected_invitation_cannot_be_accepted_and_sends_no_email(mizuki, inb
     db.run(members.redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example")
     with pytest.raises(Conflict):
         accept(token)
-    assert (
-        len(read_invitation_tokens(inbox)) == 1
-    )  # Naming a colleague sends no email, so the form cannot be used as a relay.
+    # Naming a colleague sends no email, so the form cannot be used as a relay.
+    assert len(read_invitation_tokens(inbox)) == 1
 
 
 def test_user_with_different_email_address_cannot_accept_invitation(mizuki, inbox):
@@ -156,7 +155,7 @@ def test_invitation_link_does_not_sign_in_to_existing_account(mizuki, inbox):
 
 def _altered_tokens(token):
     swapped = token.swapcase()
-    wide = "".join(chr(ord(c) + 0xFEE0) if c.isalnum() else c for c in token)
+    full_width = "".join(chr(ord(c) + 0xFEE0) if c.isalnum() else c for c in token)
     return {
         "case": swapped,
         "space before": f" {token}",
@@ -168,7 +167,7 @@ def _altered_tokens(token):
         "longer": token + "A",
         "empty": "",
         "nul": f"{token}\0",
-        "wide letters": wide,
+        "wide letters": full_width,
         "surrogate": "\udc80" * 43,
         "hash": _hash(token),
         "wildcards": "%" * 43,
@@ -195,9 +194,9 @@ def test_altered_invitation_token_gives_same_error_as_unknown_token(mizuki, inbo
         with pytest.raises(NotFound) as caught:
             use(_altered_tokens(token)[alteration])
         errors.append(str(caught.value))
-    with pytest.raises(NotFound) as plain:
+    with pytest.raises(NotFound) as unknown:
         read_invitation("A" * 43)
-    assert set(errors) == {str(plain.value)}  # The message does not show how close a guess was.
+    assert set(errors) == {str(unknown.value)}  # The message does not show how close a guess was.
 
 
 def test_invitations_of_former_member_cannot_be_accepted_or_created(mizuki, inbox):
@@ -273,7 +272,7 @@ def test_invitee_address_cannot_inject_email_headers(mizuki, inbox, address):
     except ValidationError:
         pass
     else:
-        assert address.strip() == "a@mizuki.example"  # only space around it, which is cut off
+        assert address.strip() == "a@mizuki.example"  # Surrounding whitespace is stripped.
     invitation = invite(mizuki)
     with pytest.raises(PortalError):
         db.run(
@@ -282,11 +281,11 @@ def test_invitee_address_cannot_inject_email_headers(mizuki, inbox, address):
             invitation_id=invitation.id,
             email=address.replace("a@", "a@@"),
         )
-    for text in _mails(inbox):
+    for text in _read_emails(inbox):
         assert "elsewhere.example" not in text
 
 
-def _mails(inbox):
+def _read_emails(inbox):
     deliver_due(AT)
     return [path.read_text() for path in inbox.glob("*.eml")]
 
@@ -399,17 +398,21 @@ def test_invitation_token_is_absent_from_staff_pages_and_logs(app, staff_client,
     member = make_member()
     path = invite_on_page(staff_client, tmp_path, member)
     token = path.rpartition("/")[2]
-    (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
+    (invitation,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     Browser(app).get(path)
     pages = [rule.rule for rule in app.url_map.iter_rules() if "GET" in rule.methods and not rule.arguments]
-    pages += [f"/members/{member.id}", f"/invitations/{sent.id}", f"/invitations/{sent.id}/address"]
+    pages += [
+        f"/members/{member.id}",
+        f"/invitations/{invitation.id}",
+        f"/invitations/{invitation.id}/address",
+    ]
     pages = [url for url in pages if url != "/inbox"]  # The local inbox is where the invitee reads the email.
     assert len(pages) > 20
     for role in (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator):
         email = f"{role}@alliance.example"
         person = make_person(email, "職員 一", PASSWORD)
         give_seat(person, None, role)
-        client = _signed_in(app, person)
+        client = _client_for_person(app, person)
         for page in pages:
             response = client.get(page)
             for secret in (token, _hash(token)):
@@ -419,7 +422,7 @@ def test_invitation_token_is_absent_from_staff_pages_and_logs(app, staff_client,
     assert _hash(token) not in caplog.text
 
 
-def _signed_in(app, person):
+def _client_for_person(app, person):
     from tests.support.sessions import client_for
 
     (seat,) = db.read(lambda s, a: members.list_person_seats(s, person.id), system_actor(NOW))
@@ -431,8 +434,8 @@ def test_invitation_page_does_not_leak_token_through_referrer(app, staff_client,
     """Even requests for the portal's own static files omit the path, which keeps it out of access logs."""
     path = invite_on_page(staff_client, tmp_path, make_member())
     browser = Browser(app)
-    sent = {"csrf_token": browser.token(path), "answer": "accept", "name": ""}
-    responses = [browser.client.get(path), browser.client.head(path), browser.client.post(path, data=sent)]
+    form = {"csrf_token": browser.token(path), "answer": "accept", "name": ""}
+    responses = [browser.client.get(path), browser.client.head(path), browser.client.post(path, data=form)]
     assert [response.status_code for response in responses] == [200, 200, 422]
     assert {response.headers["Referrer-Policy"] for response in responses} == {"strict-origin"}
     response = responses[0]
@@ -444,7 +447,7 @@ def test_invitation_page_does_not_leak_token_through_referrer(app, staff_client,
 # --- the outbox -----------------------------------------------------------------------------------
 
 
-def _messages():
+def _list_messages():
     with db.get_database().readers() as session:
         return session.scalars(select(Message)).all()
 
@@ -453,7 +456,7 @@ def _messages():
 @pytest.mark.parametrize("end", ["sent", "failed", "withdrawn", "bounced"])
 def test_outbox_encrypts_invitation_link_and_wipes_it_when_finished(mizuki, inbox, end):
     invitation = invite(mizuki)
-    (message,) = _messages()
+    (message,) = _list_messages()
     link = mailer.get_mailer().decrypt(message.secret)["path"]
     token = link.rpartition("/")[2]
     assert token.encode() not in message.secret
@@ -473,10 +476,10 @@ def test_outbox_encrypts_invitation_link_and_wipes_it_when_finished(mizuki, inbo
                 system_actor(AT), make_report(f"<{message.id}@x>", diagnostic=f"550 {link}")
             )
             assert result.marked == 1
-    (after,) = _messages()
-    assert after.state.value == {"withdrawn": "failed"}.get(end, end)
-    assert after.secret is None
-    assert token not in repr([getattr(after, column.name) for column in Message.__table__.columns])
+    (stored,) = _list_messages()
+    assert stored.state.value == {"withdrawn": "failed"}.get(end, end)
+    assert stored.secret is None
+    assert token not in repr([getattr(stored, column.name) for column in Message.__table__.columns])
     if end in {"failed", "bounced"}:
         (task,) = db.read(members.list_invitations_needing_action, staff())
         assert task.undelivered
@@ -497,4 +500,4 @@ def test_revoking_invitation_wipes_link_from_queued_reminder(mizuki, inbox):
     members.send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
     invitation = db.read(members.list_invitations, system_actor(AT), member_id=mizuki.id)[0]
     db.run(members.revoke_invitation, staff(), invitation_id=invitation.id)
-    assert [message.secret for message in _messages()] == [None, None]
+    assert [message.secret for message in _list_messages()] == [None, None]

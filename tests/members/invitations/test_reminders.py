@@ -40,13 +40,13 @@ def remind_at(at):
 def test_invitation_gets_three_reminders_each_with_new_link(mizuki, inbox):
     invitation = invite(mizuki)
     deliver_due(AT)
-    known = set(read_invitation_tokens(inbox))
+    first_links = set(read_invitation_tokens(inbox))
     for day, count in ((2, 0), (3, 1), (4, 0), (7, 1), (11, 1), (13, 0), (15, 0)):
         assert remind_at(AT + day * DAY) == count, day
         assert remind_at(AT + day * DAY) == 0
     links = read_invitation_tokens(inbox)
     assert len(links) == 4
-    newest = (set(links) - known) & {link for link in links if _is_valid(link)}
+    newest = (set(links) - first_links) & {link for link in links if _is_valid(link)}
     assert len(newest) == 1  # only the newest link works
     view = load_invitation(mizuki)
     assert (view.reminders, view.next_reminder, view.expires_at) == (3, None, invitation.expires_at)
@@ -145,12 +145,12 @@ def test_invitation_reminder_days_are_configurable_and_validated(mizuki, inbox):
     st.integers(0, 20 * 24),
 )
 def test_next_reminder_is_after_previous_one_and_before_expiry(days, hours):
-    reminded = AT + timedelta(hours=hours)
-    due = next_reminder(days, sent_at=AT, reminded_at=reminded, expires_at=AT + 14 * DAY)
-    assert due is None or reminded < due < AT + 14 * DAY
+    reminded_at = AT + timedelta(hours=hours)
+    due = next_reminder(days, sent_at=AT, reminded_at=reminded_at, expires_at=AT + 14 * DAY)
+    assert due is None or reminded_at < due < AT + 14 * DAY
 
 
-# --- referrals ------ -----------------------------------------------------------------------------
+# --- referrals -----------------------------------------------------------------------------------
 
 
 def redirect(token, email="kei@mizuki.example", name="水城 圭", **more):
@@ -253,11 +253,11 @@ def test_staff_correcting_invitation_address_keeps_history_and_verification(mizu
         members.correct_invitation_email, staff(), invitation_id=invitation.id, email="right@mizuki.example"
     )
     history = db.read(members.get_invitation, staff(), invitation_id=view.id)
-    assert [(x.email, x.state) for x in history] == [
+    assert [(row.email, row.state) for row in history] == [
         ("right@mizuki.example", "pending"),
         ("aya@mizuki.example", "revoked"),
     ]
     assert len(read_invitation_tokens(inbox)) == 1  # The revoked link was never sent.
     accepted = accept(read_invitation_tokens(inbox)[-1])
     seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), staff())
-    assert Role.signatory in seat.roles  # staff corrected what staff vouched for
+    assert Role.signatory in seat.roles  # A correction by staff keeps their verification.

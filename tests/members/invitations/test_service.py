@@ -35,6 +35,7 @@ MEMBER_ROLES = [Role.viewer, Role.contributor, Role.signatory, Role.manager]
 
 @pytest.fixture
 def mizuki(database, inbox):
+    """Set up the association and return its member Mizuki Music Publishing."""
     db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     return make_member()
 
@@ -255,9 +256,9 @@ def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, i
 
 
 def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
-    boss = make_person("boss@mizuki.example")
-    give_seat(boss, mizuki, Role.manager)
-    invite(mizuki, make_actor(Role.manager, member_id=mizuki.id, person_id=boss.id, at=AT))
+    manager = make_person("boss@mizuki.example")
+    give_seat(manager, mizuki, Role.manager)
+    invite(mizuki, make_actor(Role.manager, member_id=mizuki.id, person_id=manager.id, at=AT))
     accepted = accept(read_invitation_tokens(inbox)[0])
     seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), anonymous())
     assert seat.unverified
@@ -265,8 +266,8 @@ def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
 
 
 def test_manager_cannot_invite_own_email_address(mizuki, inbox):
-    boss = make_person("boss@mizuki.example")
-    act = make_actor(Role.manager, member_id=mizuki.id, person_id=boss.id, at=AT)
+    manager = make_person("boss@mizuki.example")
+    act = make_actor(Role.manager, member_id=mizuki.id, person_id=manager.id, at=AT)
     with pytest.raises(Forbidden):
         invite(mizuki, act, email="BOSS@mizuki.example")
 

@@ -40,12 +40,12 @@ def test_member_import_changes_only_columns_in_file(database):
 
 def test_member_import_with_stale_or_missing_preview_is_rejected(database):
     run_import(EXISTING_CSV)
-    mine, theirs = (f"code,name,category\na,{name},film\n" for name in ("Mine", "Theirs"))
-    stale_digest = plan(mine).digest
-    run_import(theirs, plan(theirs).digest)
+    our_csv, their_csv = (f"code,name,category\na,{name},film\n" for name in ("Mine", "Theirs"))
+    stale_digest = plan(our_csv).digest
+    run_import(their_csv, plan(their_csv).digest)
     for shown in (stale_digest, None):
         with pytest.raises(StaleDataError):
-            run_import(mine, shown)
+            run_import(our_csv, shown)
 
 
 @pytest.mark.parametrize(

@@ -91,8 +91,8 @@ CSV = (
 def test_repeated_member_import_adds_only_new_rows(database):
     assert len(db.run(members.import_members, STAFF, data=CSV.encode())) == 2
     assert db.run(members.import_members, STAFF, data=CSV.encode()) == ()
-    more = CSV + "c,C Inc.,,,film,US,\n"
-    assert [view.slug for view in db.run(members.import_members, STAFF, data=more.encode())] == ["c"]
+    extended = CSV + "c,C Inc.,,,film,US,\n"
+    assert [view.slug for view in db.run(members.import_members, STAFF, data=extended.encode())] == ["c"]
 
 
 def test_member_import_with_invalid_row_creates_nothing(database):
@@ -103,9 +103,9 @@ def test_member_import_with_invalid_row_creates_nothing(database):
 
 
 def test_manager_reads_only_own_member_and_auditor_cannot_create_members(database):
-    mine, other = make_member(), make_member("b", "B", "", "")
-    manager = make_actor(Role.manager, Role.signatory, member_id=mine.id, at=AT)
-    assert db.read(members.get_member, manager, member_id=mine.id).id == mine.id
+    member, other = make_member(), make_member("b", "B", "", "")
+    manager = make_actor(Role.manager, Role.signatory, member_id=member.id, at=AT)
+    assert db.read(members.get_member, manager, member_id=member.id).id == member.id
     with pytest.raises(NotFound):
         db.read(members.get_member, manager, member_id=other.id)
     with pytest.raises(Forbidden):

@@ -80,7 +80,7 @@ def test_non_bmp_and_variant_kanji_are_preserved_in_member_names():
 @pytest.mark.parametrize(
     ("rows", "where"),
     [
-        (",,,,music,JP,\n", []),  # only separators would be an empty line; this one has a category
+        (",,,,music,JP,\n", []),  # Not a blank line, because it has a category.
         ("a,#REF!,甲社,コウシャ,music,JP,\n", ["line 2, column name_en"]),
         ("a,-,なし,,music,JP,\n", ["line 2, column name_en"]),
         ("a,A Inc.,,,music,JP,\nb,同上,,,music,JP,\n", ["line 3, column name_en"]),

@@ -34,7 +34,7 @@ def actor_for(person, *roles):
     return make_actor(*roles, person_id=person.id, at=AT)
 
 
-# --- the association's own seats ------------------------------------------------------------------
+# --- staff seats ----------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("role", [Role.officer, Role.auditor, Role.administrator])
@@ -73,7 +73,7 @@ def test_case_manager_cannot_resend_or_revoke_staff_invitations(database, inbox)
     db.run(members.revoke_invitation, administrator, invitation_id=invitation.id)
 
 
-# --- one's own authority --------------------------------------------------------------------------
+# --- basis of authority ---------------------------------------------------------------------------
 
 
 def test_signatory_seat_requires_basis_of_authority(database):
@@ -96,14 +96,14 @@ def test_renamed_signatory_loses_role_until_verified_again(database, inbox):
     renamed = load_seat(seat.id)
     assert renamed.unverified
     assert renamed.roles == {Role.viewer}
-    chosen, _ = db.read(lambda s, _a: members.seat_for_session(s, person.id, seat.id), system_actor(AT))
-    assert chosen.roles == {Role.viewer}
+    session_seat, _ = db.read(lambda s, _a: members.seat_for_session(s, person.id, seat.id), system_actor(AT))
+    assert session_seat.roles == {Role.viewer}
     assert (
         db.read(lambda s, _a: members.list_active_seats(s, member.id, Role.signatory), system_actor(AT)) == ()
     )
-    boss = make_actor(Role.manager, member_id=member.id, person_id=make_person("b@x.example").id, at=AT)
+    manager = make_actor(Role.manager, member_id=member.id, person_id=make_person("b@x.example").id, at=AT)
     staff = actor_for(make_person("s@alliance.example", "局"), Role.case_manager)
-    verified = make_verified_claim(seat, boss, staff).seat
+    verified = make_verified_claim(seat, manager, staff).seat
     assert (verified.roles, verified.verified_name) == ({Role.signatory, Role.viewer}, "Somebody Else")
 
 
@@ -122,7 +122,7 @@ def test_signatory_accepting_under_different_name_is_unverified(database, inbox)
     member = make_member()
     staff = actor_for(make_person("s@alliance.example"), Role.case_manager)
     seats = {}
-    for address, invited, typed in (
+    for address, invited_name, typed_name in (
         ("a@x.example", "水城 彩", "水城彩"),
         ("b@x.example", "水城 彩", "Impostor"),
         ("c@x.example", "", "水城 彩"),
@@ -131,7 +131,7 @@ def test_signatory_accepting_under_different_name_is_unverified(database, inbox)
             members.invite_person,
             staff,
             email=address,
-            name=invited,
+            name=invited_name,
             roles=[Role.signatory],
             member_id=member.id,
             authority="Director",
@@ -143,7 +143,7 @@ def test_signatory_accepting_under_different_name_is_unverified(database, inbox)
             members.accept_invitation,
             replace(anonymous, person_id=None),
             token=read_invitation_tokens(inbox)[-1],
-            name=typed,
+            name=typed_name,
             password=PASSWORD,
         )
         seats[address] = load_seat(accepted.seat_id)

@@ -87,15 +87,15 @@ def reload_claim(act, view):
     return db.read(members.get_claim, act, claim_id=view.id)
 
 
-# --- normal flow --- ------------------------------------------------------------------------------
+# --- normal flow ---------------------------------------------------------------------------------
 
 
 def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
-    claimed = submit_claim(world.manager, world.seat)
-    assert (claimed.state, claimed.seat.roles) == ("claimed", {Role.viewer})
-    assert [file.name for file in claimed.evidence] == ["poa.pdf"]
-    assert [claim.id for claim in db.read(members.list_pending_claims, world.staff)] == [claimed.id]
-    verified = verify_claim(world.staff, claimed)
+    pending = submit_claim(world.manager, world.seat)
+    assert (pending.state, pending.seat.roles) == ("claimed", {Role.viewer})
+    assert [file.name for file in pending.evidence] == ["poa.pdf"]
+    assert [claim.id for claim in db.read(members.list_pending_claims, world.staff)] == [pending.id]
+    verified = verify_claim(world.staff, pending)
     assert (verified.state, verified.verified_name, verified.verified_by_name) == (
         "verified",
         "水城 彩",
@@ -111,8 +111,8 @@ def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
     )
     assert ended.seat.roles == {Role.viewer}
     with pytest.raises(Conflict):
-        verify_claim(world.staff, reload_claim(world.staff, claimed))
-    # and again from the start
+        verify_claim(world.staff, reload_claim(world.staff, pending))
+    # A new claim can restore the role.
     assert make_verified_claim(world.seat, world.manager, world.staff).seat.roles == {
         Role.viewer,
         Role.signatory,
@@ -136,14 +136,14 @@ def test_claim_notifies_staff_and_decisions_notify_claimant_and_signatory(world)
 
 
 def test_claim_accepts_questions_and_evidence_only_until_decided(world):
-    claimed = submit_claim(world.manager, world.seat)
-    asked = db.run(members.ask_about_authority, world.staff, claim_id=claimed.id, question="Who signed it?")
-    assert (asked.state, asked.question) == ("claimed", "Who signed it?")
+    claim = submit_claim(world.manager, world.seat)
+    queried = db.run(members.ask_about_authority, world.staff, claim_id=claim.id, question="Who signed it?")
+    assert (queried.state, queried.question) == ("claimed", "Who signed it?")
     scan = members.EvidenceUpload("scan.png", png())
     answered = db.run(
         members.add_evidence,
         world.manager,
-        claim_id=claimed.id,
+        claim_id=claim.id,
         answer="The director.",
         uploads=[scan, scan],
         files=STORE,
@@ -154,12 +154,12 @@ def test_claim_accepts_questions_and_evidence_only_until_decided(world):
         "image/png",
     ]  # the same file counts once
     with pytest.raises(StaleDataError):  # staff has not read the answer
-        verify_claim(world.staff, claimed)
+        verify_claim(world.staff, claim)
     assert verify_claim(world.staff, answered).state == "verified"
     for late_action in (
-        lambda: db.run(members.ask_about_authority, world.staff, claim_id=claimed.id, question="More?"),
+        lambda: db.run(members.ask_about_authority, world.staff, claim_id=claim.id, question="More?"),
         lambda: db.run(
-            members.add_evidence, world.manager, claim_id=claimed.id, answer="x", uploads=[], files=STORE
+            members.add_evidence, world.manager, claim_id=claim.id, answer="x", uploads=[], files=STORE
         ),
     ):
         with pytest.raises(Conflict):
@@ -177,24 +177,24 @@ def test_rejecting_claim_requires_reason_and_keeps_verified_authority(world):
 
 
 def test_claim_by_staff_must_be_verified_by_another_staff_user(world):
-    claimed = submit_claim(world.staff, world.seat)
+    claim = submit_claim(world.staff, world.seat)
     with pytest.raises(Forbidden):
-        verify_claim(world.staff, claimed)
-    assert verify_claim(world.colleague, claimed).state == "verified"
+        verify_claim(world.staff, claim)
+    assert verify_claim(world.colleague, claim).state == "verified"
 
 
 def test_officer_claim_needs_administrator_and_different_verifier(world):
     person = make_person("o@alliance.example", "会長 次郎")
     seat = give_seat(person, None, Role.auditor)
-    office = {"kind": members.AuthorityKind.office, "words": "President", "document_date": None}
+    basis = {"kind": members.AuthorityKind.office, "words": "President", "document_date": None}
     with pytest.raises(Forbidden):
-        submit_claim(world.colleague, seat, **office)
-    claimed = submit_claim(world.staff, seat, **office)
+        submit_claim(world.colleague, seat, **basis)
+    claim = submit_claim(world.staff, seat, **basis)
     with pytest.raises(Forbidden):
-        verify_claim(world.staff, claimed)
-    assert verify_claim(world.colleague, claimed).seat.roles == {Role.auditor, Role.officer}
+        verify_claim(world.staff, claim)
+    assert verify_claim(world.colleague, claim).seat.roles == {Role.auditor, Role.officer}
     with pytest.raises(Forbidden):
-        withdraw(world.colleague, claimed)
+        withdraw(world.colleague, claim)
 
 
 # --- hostile ----------------------------------------------------------------------------------------
@@ -213,14 +213,14 @@ def test_user_cannot_claim_authority_for_own_seat_at_another_member(world):
         submit_claim(world.manager, other_seat)
     with pytest.raises(Forbidden):  # As a manager of both members.
         submit_claim(actor_for(world.boss, Role.manager, member=other), other_seat)
-    staff_too = actor_for(world.boss, Role.case_manager, Role.administrator)
+    as_staff = actor_for(world.boss, Role.case_manager, Role.administrator)
     with pytest.raises(Forbidden):  # From a staff seat.
-        submit_claim(staff_too, other_seat)
+        submit_claim(as_staff, other_seat)
 
 
 def test_manager_cannot_claim_authority_for_account_with_same_name(world):
-    twin = make_person("ichiro@private.example", "社長　一郎")
-    seat = give_seat(twin, world.member, Role.viewer)
+    namesake = make_person("ichiro@private.example", "社長　一郎")
+    seat = give_seat(namesake, world.member, Role.viewer)
     with pytest.raises(Forbidden):
         submit_claim(world.manager, seat)
 
@@ -250,9 +250,9 @@ def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
     accepted = db.run(members.accept_invitation, anonymous, token=token, name="社長 一郎", password=PASSWORD)
     seat = db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
     assert (seat.roles, seat.granted) == (set(), {Role.signatory})
-    (waiting,) = db.read(members.list_pending_claims, world.staff)
+    (claim,) = db.read(members.list_pending_claims, world.staff)
     with pytest.raises(Forbidden):  # The claimant has the same name as the signatory.
-        verify_claim(world.staff, waiting)
+        verify_claim(world.staff, claim)
 
 
 def _newest_token():
@@ -263,34 +263,34 @@ def _newest_token():
 
 
 def test_member_users_cannot_verify_or_reject_claims(world):
-    claimed = submit_claim(world.manager, world.seat)
+    claim = submit_claim(world.manager, world.seat)
     second = actor_for(make_person("m2@mizuki.example", "M"), Role.manager, member=world.member)
     for act in (world.manager, second, actor_for(world.clerk, Role.signatory, member=world.member)):
         with pytest.raises(Forbidden):
-            verify_claim(act, claimed)
+            verify_claim(act, claim)
         with pytest.raises(Forbidden):
-            refuse(act, claimed)
+            refuse(act, claim)
     assert world.load_seat().roles == {Role.viewer}
 
 
 def test_staff_user_cannot_verify_claim_for_own_member_seat(world):
     seat = give_seat(world.second, world.member, Role.viewer)
-    claimed = submit_claim(world.manager, seat)
+    claim = submit_claim(world.manager, seat)
     with pytest.raises(Forbidden):
-        verify_claim(world.colleague, claimed)
-    assert verify_claim(world.staff, claimed).state == "verified"
+        verify_claim(world.colleague, claim)
+    assert verify_claim(world.staff, claim).state == "verified"
 
 
 def test_database_requires_verifier_who_is_not_the_claimant(world):
-    claimed = submit_claim(world.staff, world.seat)
+    claim = submit_claim(world.staff, world.seat)
     with pytest.raises(IntegrityError, match=r"(?i)check constraint"), db.transaction() as session:
         session.execute(
             sa.update(Authority)
-            .where(Authority.id == claimed.id)
+            .where(Authority.id == claim.id)
             .values(state="verified", verified_by=world.first.id, verified_at=AT, verified_name="x")
         )
     with pytest.raises(IntegrityError, match=r"(?i)check constraint"), db.transaction() as session:
-        session.execute(sa.update(Authority).where(Authority.id == claimed.id).values(state="verified"))
+        session.execute(sa.update(Authority).where(Authority.id == claim.id).values(state="verified"))
 
 
 def test_replaced_claim_cannot_be_verified(world):
@@ -306,11 +306,11 @@ def test_replaced_claim_cannot_be_verified(world):
 
 
 def test_name_change_during_review_makes_claim_verification_stale(world):
-    claimed = submit_claim(world.manager, world.seat)
+    claim = submit_claim(world.manager, world.seat)
     db.run(identity.edit_account, actor_for(world.clerk), name="Somebody Else", language="ja")
     with pytest.raises(StaleDataError):
-        verify_claim(world.staff, claimed)
-    verified = verify_claim(world.staff, reload_claim(world.staff, claimed))
+        verify_claim(world.staff, claim)
+    verified = verify_claim(world.staff, reload_claim(world.staff, claim))
     assert verified.verified_name == "Somebody Else"
     db.run(identity.edit_account, actor_for(world.clerk), name="水城 彩", language="ja")
     assert world.load_seat().roles == {Role.viewer}
@@ -322,9 +322,9 @@ def test_authority_expires_without_restoring_replaced_authority(world):
     verified = make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
     assert reload_claim(world.staff, older).state == "withdrawn"  # A replaced authority is never restored.
     assert Role.signatory in world.load_seat(at=end).roles
-    after = world.load_seat(at=end + timedelta(seconds=1))
-    assert after.roles == {Role.viewer}
-    assert after.expired(end + timedelta(seconds=1))
+    seat = world.load_seat(at=end + timedelta(seconds=1))
+    assert seat.roles == {Role.viewer}
+    assert seat.expired(end + timedelta(seconds=1))
     assert reload_claim(world.staff, verified).expired(end + timedelta(seconds=1))
     signatories = db.read(
         lambda s, _a: members.list_active_seats(s, world.member.id, Role.signatory),
@@ -336,16 +336,16 @@ def test_authority_expires_without_restoring_replaced_authority(world):
 def test_another_members_claims_and_evidence_raise_not_found(world):
     other = make_member("b", "B Inc.", "", "")
     outsider = actor_for(make_person("spy@b.example", "Spy"), Role.manager, Role.signatory, member=other)
-    claimed = submit_claim(world.manager, world.seat)
-    claim_args = {"claim_id": claimed.id}
+    claim = submit_claim(world.manager, world.seat)
+    claim_args = {"claim_id": claim.id}
     for use_case, values in (
         (members.get_claim, claim_args),
         (members.withdraw_authority, {**claim_args, "reason": "x"}),
         (members.add_evidence, {**claim_args, "answer": "x", "uploads": [], "files": STORE}),
-        (members.verify_authority, {**claim_args, "shown": claimed.digest}),
-        (members.refuse_authority, {**claim_args, "shown": claimed.digest, "reason": "x"}),
+        (members.verify_authority, {**claim_args, "shown": claim.digest}),
+        (members.refuse_authority, {**claim_args, "shown": claim.digest, "reason": "x"}),
         (members.ask_about_authority, {**claim_args, "question": "x"}),
-        (members.read_evidence, {**claim_args, "file_id": claimed.evidence[0].id, "files": STORE}),
+        (members.read_evidence, {**claim_args, "file_id": claim.evidence[0].id, "files": STORE}),
         (members.list_seat_claims, {"seat_id": world.seat.id}),
         (
             members.claim_authority,
@@ -354,14 +354,14 @@ def test_another_members_claims_and_evidence_raise_not_found(world):
     ):
         with pytest.raises(NotFound):
             db.run(use_case, outsider, **values)
-        absent = {**values, **{key: new_id() for key in ("claim_id", "seat_id") if key in values}}
+        unknown_ids = {**values, **{key: new_id() for key in ("claim_id", "seat_id") if key in values}}
         with pytest.raises(NotFound):
-            db.run(use_case, outsider, **absent)
+            db.run(use_case, outsider, **unknown_ids)
 
 
 def test_evidence_is_readable_only_by_manager_staff_and_signatory_concerned(world):
-    claimed = submit_claim(world.manager, world.seat)
-    file_args = {"claim_id": claimed.id, "file_id": claimed.evidence[0].id, "files": STORE}
+    claim = submit_claim(world.manager, world.seat)
+    file_args = {"claim_id": claim.id, "file_id": claim.evidence[0].id, "files": STORE}
     readers = [
         world.manager,
         world.staff,
@@ -374,7 +374,7 @@ def test_evidence_is_readable_only_by_manager_staff_and_signatory_concerned(worl
         colleague = actor_for(make_person(f"{role}@mizuki.example", role), role, member=world.member)
         with pytest.raises(NotFound):
             db.read(members.read_evidence, colleague, **file_args)
-    # a file is reached through its own claim only
+    # A file can be read only through its own claim.
     other = submit_claim(world.manager, world.seat, words="Director")
     with pytest.raises(NotFound):
         db.read(members.read_evidence, world.staff, **{**file_args, "claim_id": other.id})
@@ -384,12 +384,12 @@ def test_evidence_is_readable_only_by_manager_staff_and_signatory_concerned(worl
 def test_invalid_evidence_file_is_rejected_in_claim_and_follow_up(world, data):
     with pytest.raises(ValidationError):
         submit_claim(world.manager, world.seat, members.EvidenceUpload("poa.pdf", data))
-    claimed = submit_claim(world.manager, world.seat)
+    claim = submit_claim(world.manager, world.seat)
     with pytest.raises(ValidationError):
         db.run(
             members.add_evidence,
             world.manager,
-            claim_id=claimed.id,
+            claim_id=claim.id,
             answer="",
             files=STORE,
             uploads=[members.EvidenceUpload("poa.pdf", data)],
@@ -401,13 +401,13 @@ def test_evidence_upload_over_file_limit_is_rejected(world):
     uploads = [members.EvidenceUpload(upload.name, upload.data + b"%%EOF") for upload in uploads]
     with pytest.raises(ValidationError):
         submit_claim(world.manager, world.seat, *uploads)
-    claimed = submit_claim(world.manager, world.seat, *uploads[:-1])
-    assert len(claimed.evidence) == MAX_FILES
+    claim = submit_claim(world.manager, world.seat, *uploads[:-1])
+    assert len(claim.evidence) == MAX_FILES
     with pytest.raises(ValidationError):
         db.run(
             members.add_evidence,
             world.manager,
-            claim_id=claimed.id,
+            claim_id=claim.id,
             answer="",
             uploads=uploads[-1:],
             files=STORE,
@@ -415,10 +415,10 @@ def test_evidence_upload_over_file_limit_is_rejected(world):
 
 
 def test_database_rejects_changing_or_deleting_evidence(world):
-    claimed = submit_claim(world.manager, world.seat)
+    claim = submit_claim(world.manager, world.seat)
     for statement in (sa.delete(AuthorityFile), sa.update(AuthorityFile).values(name="other.pdf")):
         with pytest.raises(sa.exc.DBAPIError), db.transaction() as session:
-            session.execute(statement.where(AuthorityFile.authority_id == claimed.id))
+            session.execute(statement.where(AuthorityFile.authority_id == claim.id))
 
 
 def test_grant_roles_cannot_add_signatory_or_officer_without_claim(world):
@@ -443,10 +443,10 @@ def test_removed_signatory_role_needs_new_verification_to_return(world):
 
 
 def test_authority_cannot_be_claimed_or_verified_for_ended_seat(world):
-    claimed = submit_claim(world.manager, world.seat)
+    claim = submit_claim(world.manager, world.seat)
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
     with pytest.raises(Conflict):
-        verify_claim(world.staff, claimed)
+        verify_claim(world.staff, claim)
     with pytest.raises(Conflict):
         submit_claim(world.manager, world.seat)
     assert db.read(members.list_pending_claims, world.staff) == ()
@@ -486,20 +486,20 @@ def test_withdrawing_authority_requires_reason_and_ends_sessions(world):
 def test_concurrent_decisions_on_claim_leave_consistent_state(world):
     from tests.signoffs.test_races import run_concurrently
 
-    claimed = submit_claim(world.manager, world.seat)
+    pending = submit_claim(world.manager, world.seat)
     results = run_concurrently(
-        *(lambda act=act: verify_claim(act, claimed) for act in (world.staff, world.colleague)),
-        lambda: refuse(world.colleague, claimed),
-        lambda: withdraw(world.manager, claimed, reason=""),
+        *(lambda act=act: verify_claim(act, pending) for act in (world.staff, world.colleague)),
+        lambda: refuse(world.colleague, pending),
+        lambda: withdraw(world.manager, pending, reason=""),
     )
     decided = [claim for claim in results if isinstance(claim, members.ClaimView)]
-    final = reload_claim(world.staff, claimed).state
+    final = reload_claim(world.staff, pending).state
     assert final in {claim.state for claim in decided}
     assert len({claim.state for claim in decided if claim.state != "withdrawn"}) <= 1
     assert (Role.signatory in world.load_seat().roles) == (final == "verified")
 
 
-# --- expiry warnings------------------------------------------------------------------------------
+# --- expiry warnings ------------------------------------------------------------------------------
 
 
 def list_warned_recipients():
@@ -513,20 +513,20 @@ def list_warned_recipients():
 def test_authority_expiry_warning_is_sent_once_thirty_days_ahead(world):
     end = AT + timedelta(days=60)
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
-    early, day = system_actor(end - timedelta(days=31)), system_actor(end - timedelta(days=30))
+    early, due = system_actor(end - timedelta(days=31)), system_actor(end - timedelta(days=30))
     assert not db.read(members.has_expiring_authority, early)
     assert db.run(members.send_expiry_warnings, early) == 0
-    assert db.read(members.has_expiring_authority, day)
-    assert db.run(members.send_expiry_warnings, day) == 1
-    assert not db.read(members.has_expiring_authority, day)
-    assert db.run(members.send_expiry_warnings, day) == 0
+    assert db.read(members.has_expiring_authority, due)
+    assert db.run(members.send_expiry_warnings, due) == 1
+    assert not db.read(members.has_expiring_authority, due)
+    assert db.run(members.send_expiry_warnings, due) == 0
     assert list_warned_recipients() == [
         "boss@mizuki.example",
         "clerk@mizuki.example",
         "first@alliance.example",
         "second@alliance.example",
     ]
-    assert world.load_seat(at=day.at).days_left(day.at) == 30
+    assert world.load_seat(at=due.at).days_left(due.at) == 30
     assert world.load_seat(at=early.at).days_left(early.at) is None
 
 

@@ -190,9 +190,9 @@ def test_handover_role_change_and_ending_seat_each_need_own_step_up(mizuki):
 def test_granting_more_roles_than_step_up_covers_is_rejected(mizuki):
     act = manager_of(mizuki)
     seat = give_seat(make_person(AYA), mizuki, Role.viewer)
-    proved = proof(step_up_binding_with_input(step_up_binding("roles", seat.id), ["viewer"]), SEATS)
+    viewer_proof = proof(step_up_binding_with_input(step_up_binding("roles", seat.id), ["viewer"]), SEATS)
     assert_step_up_required(
-        members.grant_roles, act, proved, seat_id=seat.id, roles=[Role.viewer, Role.manager]
+        members.grant_roles, act, viewer_proof, seat_id=seat.id, roles=[Role.viewer, Role.manager]
     )
 
 
@@ -226,6 +226,7 @@ FIELDS = {"name": "Aya", "roles": ["viewer"], "language": "en"}
 
 
 def code() -> dict[str, str]:
+    """Return the form field with the manager's next authenticator code."""
     return {"code": next_code("boss@mizuki.example")}
 
 
@@ -239,9 +240,8 @@ def test_invitation_form_includes_step_up_and_retains_input(manager):
 
 def test_step_up_on_invitation_form_does_not_cover_another_address(manager):
     """The first attempt fails for another reason and leaves a valid proof for that invitee only."""
-    invite(
-        manager.member, system_actor(datetime.now(UTC)), email=AYA, roles=[Role.viewer]
-    )  # it has not expired
+    # Sent now, so that it has not expired.
+    invite(manager.member, system_actor(datetime.now(UTC)), email=AYA, roles=[Role.viewer])
     assert STEP_UP_FIELD not in manager.post(manager.path, 422, email=AYA, **FIELDS, **code())
     manager.post(manager.path, 422, email=NEXT, **FIELDS)
     assert [row.email for row in _invitations()] == [AYA]
@@ -271,7 +271,7 @@ def sign_form_fields(browser, device: SoftwareAuthenticator, **typed) -> str:
     page = browser.get(browser.path)
     attributes = re.search(r'data-for="([^"]+)" data-about="([^"]+)" data-typed="([^"]+)"', page)
     fields = {f"typed-{name}": typed[name] for name in attributes[3].split()}
-    answer = browser.client.post(
+    response = browser.client.post(
         "/passkeys/options",
         data={
             "csrf_token": browser.token(browser.path),
@@ -281,18 +281,18 @@ def sign_form_fields(browser, device: SoftwareAuthenticator, **typed) -> str:
             **fields,
         },
     )
-    return device.sign(answer.get_data(as_text=True))
+    return device.sign(response.get_data(as_text=True))
 
 
 def test_passkey_step_up_is_rejected_if_form_changes_after_signing(manager):
     """The script sends the bound fields when it requests the challenge, so later changes are not signed."""
     device = enrol_passkey(manager)
     for email, roles in ((NEXT, ["viewer"]), (AYA, ["viewer", "manager"])):
-        answer = sign_form_fields(manager, device, email=AYA, roles=["viewer"])
-        manager.post(manager.path, 422, **{**FIELDS, "email": email, "roles": roles}, passkey=answer)
+        assertion = sign_form_fields(manager, device, email=AYA, roles=["viewer"])
+        manager.post(manager.path, 422, **{**FIELDS, "email": email, "roles": roles}, passkey=assertion)
     assert _invitations() == []
-    answer = sign_form_fields(manager, device, email=" AYA@mizuki.example ", roles=["viewer"])
-    manager.post(manager.path, **FIELDS, email=AYA, passkey=answer)
+    assertion = sign_form_fields(manager, device, email=" AYA@mizuki.example ", roles=["viewer"])
+    manager.post(manager.path, **FIELDS, email=AYA, passkey=assertion)
     assert [row.email for row in _invitations()] == [AYA]
 
 
@@ -311,10 +311,8 @@ def test_address_correction_and_referral_pages_prompt_for_step_up(manager, path,
         db.run(members.redirect_invitation, anonymous(), token=token, name="Next", email=NEXT)
     page = invitation_path if path == "named" else f"{invitation_path}/{path}"
     assert STEP_UP_FIELD in manager.get(page)
-    answer = manager.post(
-        f"{invitation_path}/{path}", 401 if path == "named" else 422, page=page, **arguments
-    )
-    assert STEP_UP_FIELD in answer
-    assert re.search(r"<details class=.ask ask-primary. open", answer) or path == "address"
+    html = manager.post(f"{invitation_path}/{path}", 401 if path == "named" else 422, page=page, **arguments)
+    assert STEP_UP_FIELD in html
+    assert re.search(r"<details class=.ask ask-primary. open", html) or path == "address"
     manager.post(f"{invitation_path}/{path}", page=page, **arguments, **code())
     assert NEXT in [row.email for row in _invitations()]

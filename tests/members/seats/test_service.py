@@ -46,22 +46,22 @@ def test_seat_is_selected_automatically_only_if_user_has_exactly_one(database):
 
 def test_session_can_choose_only_its_own_users_seat(database):
     member, person, other = make_member(), make_person(password=PASSWORD), make_person("ken@x.example")
-    mine, theirs = give_seat(person, member, Role.viewer), give_seat(other, member, Role.viewer)
+    own_seat, other_seat = give_seat(person, member, Role.viewer), give_seat(other, member, Role.viewer)
     grant = identity.sign_in(make_actor(at=AT), email=person.email, password=PASSWORD)
     act = make_actor(person_id=person.id, at=AT)
-    chosen = db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=mine.id)
+    new_grant = db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=own_seat.id)
     assert db.read(lambda s, a: identity.load_session(s, grant.token, AT), act) is None
     with pytest.raises(NotFound):
-        db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=theirs.id)
+        db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=other_seat.id)
     with pytest.raises(NotFound):  # Another user's session.
         db.run(
             members.choose_seat,
             make_actor(person_id=other.id, at=AT),
             session_id=grant.session_id,
-            seat_id=theirs.id,
+            seat_id=other_seat.id,
         )
-    view = db.read(lambda s, a: identity.load_session(s, chosen.token, AT), act)
-    assert view.seat_id == mine.id
+    view = db.read(lambda s, a: identity.load_session(s, new_grant.token, AT), act)
+    assert view.seat_id == own_seat.id
 
 
 def test_managers_claim_takes_effect_only_after_staff_verification(database, inbox):
@@ -69,14 +69,14 @@ def test_managers_claim_takes_effect_only_after_staff_verification(database, inb
     give_seat(boss, member, Role.manager)
     seat = give_seat(clerk, member, Role.viewer)
     act = manager_of(member, boss)
-    claimed = submit_claim(act, seat, words="Director since 2024")
-    assert claimed.seat.unverified
-    assert claimed.seat.roles == {Role.viewer}
+    claim = submit_claim(act, seat, words="Director since 2024")
+    assert claim.seat.unverified
+    assert claim.seat.roles == {Role.viewer}
     with pytest.raises(Forbidden):
-        verify_claim(act, claimed)
+        verify_claim(act, claim)
     staff = make_actor(Role.case_manager, person_id=make_person("s@alliance.example", "局").id, at=AT)
-    assert verify_claim(staff, claimed).seat.roles == {Role.viewer, Role.signatory}
-    # another basis is another claim; what is verified stays in effect until that is verified too
+    assert verify_claim(staff, claim).seat.roles == {Role.viewer, Role.signatory}
+    # A new basis needs a new claim. The verified authority stays in effect until that claim is verified.
     reworded = submit_claim(act, seat, words="Emperor")
     assert reworded.seat.roles == {Role.viewer, Role.signatory}
     assert reworded.seat.authority == "Director since 2024"
@@ -95,7 +95,7 @@ def test_user_cannot_grant_own_role(database):
     staff_act = make_actor(Role.case_manager, Role.administrator, person_id=staff.id, at=AT)
     with pytest.raises(Forbidden):
         db.run(members.add_seat, staff_act, person_id=staff.id, member_id=member.id, roles=[Role.signatory])
-    # giving up a role oneself is fine
+    # Setting your own roles is allowed if none is added.
     assert db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.manager]).roles == {Role.manager}
 
 
@@ -113,9 +113,9 @@ def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
     )
     assert seat.unverified
     act = make_actor(Role.case_manager, person_id=person.id, at=AT)
-    (waiting,) = db.read(members.list_pending_claims, act)
+    (claim,) = db.read(members.list_pending_claims, act)
     with pytest.raises(Forbidden):
-        verify_claim(act, waiting)
+        verify_claim(act, claim)
 
 
 def test_signatory_role_added_to_staff_created_viewer_is_unverified(database):
@@ -154,9 +154,9 @@ def test_member_and_staff_roles_are_rejected_on_wrong_kind_of_seat(database):
 
 
 def test_another_members_seats_raise_not_found(database):
-    mine, other, person = make_member(), make_member("b", "B", "", ""), make_person()
+    member, other, person = make_member(), make_member("b", "B", "", ""), make_person()
     seat = give_seat(person, other, Role.viewer)
-    act = manager_of(mine)
+    act = manager_of(member)
     for use_case, values in (
         (members.end_seat, {"seat_id": seat.id}),
         (members.grant_roles, {"seat_id": seat.id, "roles": [Role.viewer]}),
@@ -195,7 +195,7 @@ def test_ending_seat_ends_its_sessions(database):
     assert db.read(lambda s, a: members.list_person_seats(s, person.id), system_actor(AT)) == ()
     with pytest.raises(Conflict):
         db.run(members.end_seat, manager_of(member), seat_id=seat.id)
-    assert give_seat(person, member, Role.viewer).id != seat.id  # may come back
+    assert give_seat(person, member, Role.viewer).id != seat.id  # The user can get a new seat.
 
 
 def test_last_administrator_cannot_be_removed_or_demoted(database):

@@ -77,11 +77,11 @@ def test_no_line_exceeds_the_width(text, width):
 @given(MIXED, st.integers(12, 60))
 def test_lines_obey_kinsoku_rules_and_keep_latin_words_whole(text, width):
     """The rules do not apply if an unbreakable unit is longer than a line."""
-    broken = break_lines(text, columns, width)
-    joined = {atom for atom in split_unbreakable(text) if columns(atom.rstrip(" \u3000\n")) > width}
-    if joined:
+    lines = break_lines(text, columns, width)
+    too_long = {atom for atom in split_unbreakable(text) if columns(atom.rstrip(" \u3000\n")) > width}
+    if too_long:
         return
-    for before, after in pairwise(broken):
+    for before, after in pairwise(lines):
         assert after[0] not in NO_LINE_START
         assert before.rstrip(" \u3000")[-1:] not in NO_LINE_END or not before.rstrip(" \u3000")
         # a Latin word is whole
@@ -92,9 +92,9 @@ def test_lines_obey_kinsoku_rules_and_keep_latin_words_whole(text, width):
 
 @given(st.text(st.sampled_from("）」、。"), min_size=1, max_size=60), st.integers(4, 10))
 def test_run_of_closing_punctuation_is_force_broken_to_fit(text, width):
-    broken = break_lines(text, columns, width)
-    assert "".join(broken) == text
-    assert all(columns(line) <= width for line in broken)
+    lines = break_lines(text, columns, width)
+    assert "".join(lines) == text
+    assert all(columns(line) <= width for line in lines)
 
 
 def test_very_long_text_is_broken_without_loss():

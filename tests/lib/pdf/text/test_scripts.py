@@ -101,7 +101,7 @@ def test_a_variation_sequence_gets_its_own_glyph(style, sequence):
     assert [(glyph.text, glyph.advance) for glyph in run.glyphs] == [(sequence, 1000)]
 
 
-def test_variants_of_one_kanji_differ():
+def test_variants_of_one_kanji_have_distinct_glyphs():
     assert len({get_glyphs("邉" + chr(0xE0100 + number))[0].gid for number in range(1, 15)}) == 14
 
 

@@ -45,7 +45,7 @@ def test_impossible_date_is_rejected(text):
         parse_date(text)
 
 
-def test_an_ambiguous_date_needs_an_order():
+def test_ambiguous_date_is_rejected_unless_a_date_order_is_given():
     with pytest.raises(AmbiguousDateError):
         parse_date("05/06/07")
     assert [parse_date("05/06/07", order) for order in DateOrder] == [
