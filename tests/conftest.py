@@ -91,8 +91,8 @@ SLOW_FILES = (
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Start the longest files first."""
-    place = {str(ROOT / "tests" / name): number for number, name in enumerate(SLOW_FILES)}
-    items.sort(key=lambda item: place.get(str(item.path), len(SLOW_FILES)))
+    rank = {str(ROOT / "tests" / name): number for number, name in enumerate(SLOW_FILES)}
+    items.sort(key=lambda item: rank.get(str(item.path), len(SLOW_FILES)))
 
 
 class _ByFile(LoadFileScheduling):
@@ -162,14 +162,14 @@ def postgres_cluster() -> Iterator[str]:
     if user:
         shutil.chown(folder, user)
     data = folder / "data"
-    run = {"user": user, "cwd": folder} if user else {"cwd": folder}
+    options = {"user": user, "cwd": folder} if user else {"cwd": folder}
     env = {**os.environ, "HOME": str(folder), "LC_ALL": "C.UTF-8"}
     subprocess.run(
         [initdb, "-D", data, "-U", "rensho", "-A", "trust", "-E", "UTF8", "--no-sync"],
         check=True,
         capture_output=True,
         env=env,
-        **run,
+        **options,
     )
     with (folder / "log").open("wb") as log:
         process = subprocess.Popen(
@@ -184,7 +184,7 @@ def postgres_cluster() -> Iterator[str]:
             stdout=log,
             stderr=log,
             env=env,
-            **run,
+            **options,
         )
     url = f"postgresql://rensho@/%s?host={folder}"
     engine = sa.create_engine(url % "postgres", isolation_level="AUTOCOMMIT")
@@ -278,7 +278,7 @@ def sqlite_database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
 def database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
     """Yield a new database of each kind in turn, made current for `db.run` and `db.read`.
 
-    Outside the soak, PostgreSQL has its turn only in tests marked ``both_databases``.
+    Outside the soak, PostgreSQL is used only in tests marked ``both_databases``.
     """
     database = _sqlite(request) if request.param == "sqlite" else _postgres(request)
     db.set_database(database)

@@ -17,7 +17,7 @@ TEXTS = {
 
 
 def start_own_letter(scenario, language, addressee=ADDRESSEE):
-    """Point *stage* at a new campaign that all its members have joined, with a published letter."""
+    """Point *scenario* at a new campaign that all its members have joined, with a published letter."""
     subject, heading, text = TEXTS[language]
     sections = (Section("body", heading, (Block("p1", BlockKind.paragraph, text),)),)
     document = Document((language,), language, {language: subject}, {language: sections})

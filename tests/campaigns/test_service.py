@@ -52,11 +52,11 @@ def scenario(database) -> Actors:
 
 
 def create_actors() -> Actors:
-    acts = [make_actor(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
-    actors = Actors(make_actor(Role.case_manager, at=AT), *acts)
+    member_actors = [make_actor(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
+    actors = Actors(make_actor(Role.case_manager, at=AT), *member_actors)
 
     def insert_rows(session, _act):
-        for act in (actors.staff, *acts):
+        for act in (actors.staff, *member_actors):
             insert(
                 session, "person", id=act.person_id, email=f"{act.person_id}@member.example", language="en"
             )

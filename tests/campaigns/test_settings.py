@@ -67,8 +67,8 @@ def test_form_and_api_keep_campaign_fields_that_older_clients_omit(tmp_path, sql
         staff = client_with_new_seat(app, act)
         fields = {"title_en": "Duty", "addressee_ja": "経済産業省", "order_rule": "gojuon"}
 
-        def post(path, **more):
-            campaign_id = submit(staff, path, **fields, **more).location.split("/")[2]
+        def post(path, **extra):
+            campaign_id = submit(staff, path, **fields, **extra).location.split("/")[2]
             return db.read(service.get_campaign, act, campaign_id)
 
         assert (

@@ -12,7 +12,7 @@ def get_page_text(response) -> str:
 
 def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
     actors = create_actors()
-    staff, member, other = (
+    staff, invited, uninvited = (
         client_with_new_seat(app, actors.staff),
         client_of(app, actors.member),
         client_of(app, actors.other_member),
@@ -29,31 +29,31 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
         order_rule="gojuon",
     )
     assert created.status_code == 303
-    home = created.headers["Location"].removesuffix("/invite")
-    assert " required" not in staff.get(f"{home}/invite").text  # The browser must allow any subset.
-    assert submit(staff, f"{home}/invite").status_code == 422
-    assert submit(staff, f"{home}/invite", members=[actors.member.member_id]).status_code == 303
-    assert "Fable Systems Inc." in get_page_text(staff.get(home, follow_redirects=True))
+    url = created.headers["Location"].removesuffix("/invite")
+    assert " required" not in staff.get(f"{url}/invite").text  # The browser must allow any subset.
+    assert submit(staff, f"{url}/invite").status_code == 422
+    assert submit(staff, f"{url}/invite", members=[actors.member.member_id]).status_code == 303
+    assert "Fable Systems Inc." in get_page_text(staff.get(url, follow_redirects=True))
     assert (
-        "動画生成モデル" in get_page_text(staff.get(f"{home}/edit"))
-        or "動画生成モデル" in staff.get(f"{home}/edit").text
+        "動画生成モデル" in get_page_text(staff.get(f"{url}/edit"))
+        or "動画生成モデル" in staff.get(f"{url}/edit").text
     )
-    assert other.get(home).status_code == 404
-    assert "Fable" not in other.get("/campaigns", follow_redirects=True).text
-    assert "Take part" in get_page_text(member.get(home))
-    assert submit(member, f"{home}/answer", on=home, answer="join").status_code == 303
-    assert "Your company is taking part." in get_page_text(member.get(home))
-    assert submit(staff, f"{home}/stage", on=f"{home}/status", stage="letter").status_code == 303
-    assert submit(staff, f"{home}/stage", on=f"{home}/status", stage="nowhere").status_code == 422
-    assert "Joint letter" in get_page_text(member.get(home))
-    assert member.get(f"{home}/edit").status_code == 403
+    assert uninvited.get(url).status_code == 404
+    assert "Fable" not in uninvited.get("/campaigns", follow_redirects=True).text
+    assert "Take part" in get_page_text(invited.get(url))
+    assert submit(invited, f"{url}/answer", on=url, answer="join").status_code == 303
+    assert "Your company is taking part." in get_page_text(invited.get(url))
+    assert submit(staff, f"{url}/stage", on=f"{url}/status", stage="letter").status_code == 303
+    assert submit(staff, f"{url}/stage", on=f"{url}/status", stage="nowhere").status_code == 422
+    assert "Joint letter" in get_page_text(invited.get(url))
+    assert invited.get(f"{url}/edit").status_code == 403
 
 
 def test_member_cannot_see_other_invited_members(app):
     actors = create_actors()
-    staff, member = client_with_new_seat(app, actors.staff), client_of(app, actors.member)
+    staff, client = client_with_new_seat(app, actors.staff), client_of(app, actors.member)
     created = submit(staff, "/campaigns/new", title_en="Case", addressee_en="X", order_rule="gojuon")
-    home = created.headers["Location"].removesuffix("/invite")
-    submit(staff, f"{home}/invite", members=[actors.member.member_id, actors.other_member.member_id])
-    assert actors.other_member.member_id in staff.get(home, follow_redirects=True).text
-    assert actors.other_member.member_id not in member.get(home).text
+    url = created.headers["Location"].removesuffix("/invite")
+    submit(staff, f"{url}/invite", members=[actors.member.member_id, actors.other_member.member_id])
+    assert actors.other_member.member_id in staff.get(url, follow_redirects=True).text
+    assert actors.other_member.member_id not in client.get(url).text

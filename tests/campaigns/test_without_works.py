@@ -63,7 +63,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         signatory = scenario.signatories[scenario.member_ids[0]]
         for act in (scenario.staff, signatory):
             db.run(identity.choose_language, act, language=interface)
-        staff, member = client_of(app, scenario.staff), client_of(app, signatory)
+        staff, signer = client_of(app, scenario.staff), client_of(app, signatory)
         urls, resolve = app.url_map.bind("localhost"), crawl.resolve_local_url
 
         def follow(base, href):
@@ -73,22 +73,22 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
             return path if is_wanted and path not in {f"{home}/edit", f"{home}/exhibits/several"} else ""
 
         def read(client, *paths, crawls=False):
-            answers = (
+            responses = (
                 crawl.crawl(client, list(paths), alike_pages=1).answers
                 if crawls
                 else {path: client.get(path) for path in paths}
             )
-            for path, answer in answers.items():
-                assert answer.status_code in {200, 303}, path
-                if answer.status_code == 200:
-                    texts[path] = texts.get(path, "") + read_text(answer.mimetype, answer.data)
+            for path, response in responses.items():
+                assert response.status_code in {200, 303}, path
+                if response.status_code == 200:
+                    texts[path] = texts.get(path, "") + read_text(response.mimetype, response.data)
 
         monkeypatch.setattr(crawl, "resolve_local_url", follow)
         with app.test_request_context():
-            opening = url_for("signoffs.open", letter_id=scenario.letter_id)
-        read(staff, opening)
+            open_url = url_for("signoffs.open", letter_id=scenario.letter_id)
+        read(staff, open_url)
         vote = f"/rounds/{scenario.open(deadline=now + timedelta(days=7)).id}"
-        read(member, f"{vote}/sign")
+        read(signer, f"{vote}/sign")
         read(staff, vote, crawls=True)
         assert "Dr. Erika Muster" in db.read(
             lambda session, _act: _collect_protected_names(session, scenario.round), scenario.staff
@@ -104,13 +104,13 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         issue = issue_letter(scenario.staff, scenario.letter_id, installation, worker)
         db.run(letters.publish_issue, scenario.staff, issue_id=issue.id)
         read(staff, f"/issues/{issue.id}", f"{home}/next", crawls=True)
-        read(member, f"/issues/{issue.id}", f"{vote}/sign", crawls=True)
+        read(signer, f"/issues/{issue.id}", f"{vote}/sign", crawls=True)
         assert f"/issues/{issue.id}/prepared/statement" in texts
-        for client, path, on in (
+        for client, path, form_url in (
             (staff, f"/issues/{issue.id}/bundle", f"/issues/{issue.id}"),
             (staff, f"{home}/tables", vote),
         ):
-            task = submit(client, path, on=on).location
+            task = submit(client, path, on=form_url).location
             worker.drain(datetime.now(UTC))
             read(client, f"{task}/file")
         for path in set(installation.settings.outbox_dir.glob("*.eml")) - earlier_mail:
@@ -121,7 +121,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
             )
 
         assert {name: match[0] for name, text in texts.items() if (match := FORBIDDEN.search(text))} == {}
-        for path in (opening, f"{vote}/sign", vote, f"/issues/{issue.id}"):
+        for path in (open_url, f"{vote}/sign", vote, f"/issues/{issue.id}"):
             assert all(line in texts[path] for line in ADDRESSEE["recipients"] + ADDRESSEE["cc"]), path
         certificate = texts[f"/issues/{issue.id}/certificate.pdf"].partition("\f")[0]
         assert label("internal", language) in certificate, "the first page is marked as internal too"
@@ -133,16 +133,16 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
             pdf, certificate=installation.sealer.pem(), vkey=installation.log_key.vkey, proof=proof
         ).genuine
         assert staff.get(f"/issues/{issue.id}/public/schedule.csv").status_code == 404
-        assert member.get(f"{home}/works").status_code == staff.get(f"{home}/works/claims").status_code == 409
-        today = {"issue_id": issue.id, "today": now.date()}
+        assert signer.get(f"{home}/works").status_code == staff.get(f"{home}/works/claims").status_code == 409
+        arguments = {"issue_id": issue.id, "today": now.date()}
         with pytest.raises(Conflict, match="no numbered demands"):
             db.run(
                 escalation.start_follow_up_letter,
                 scenario.staff,
                 deadline=now.date() + timedelta(days=9),
-                **today,
+                **arguments,
             )
         with pytest.raises(Conflict, match="are not collected"):
-            db.read(escalation.build_escalation_draft, scenario.staff, purpose="terms", **today)
+            db.read(escalation.build_escalation_draft, scenario.staff, purpose="terms", **arguments)
         with pytest.raises(Conflict, match="are not collected"):
             db.run(mandates.set_mandate, signatory, campaign_id=scenario.campaign_id, given=True)

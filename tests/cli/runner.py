@@ -24,13 +24,13 @@ def build_environment(**settings: str) -> dict[str, str]:
 
 def run_command(data: Path, *arguments: object, **env: str) -> CompletedProcess[str]:
     """Run ``rensho ARGUMENTS`` on the data folder *data*. An unexpected exception fails the test."""
-    words = [str(argument) for argument in arguments]
+    argv = [str(argument) for argument in arguments]
     environment = dict.fromkeys(os.environ) | build_environment(RENSHO_DATA=str(data), **env)
     with _restoring_globals():
         result = CliRunner().invoke(
-            main, words, env=environment, obj=ScriptInfo(create_app=create_app), catch_exceptions=False
+            main, argv, env=environment, obj=ScriptInfo(create_app=create_app), catch_exceptions=False
         )
-    return CompletedProcess(words, result.exit_code, result.stdout, result.stderr)
+    return CompletedProcess(argv, result.exit_code, result.stdout, result.stderr)
 
 
 @contextmanager

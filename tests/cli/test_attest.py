@@ -17,13 +17,14 @@ from tests.letters.authorities import FakeAuthorities
 
 @pytest.fixture
 def attested(tmp_path, sqlite_template, monkeypatch):
+    """Yield an application with a fake witness and time-stamp authority, and the witness."""
     monkeypatch.setattr("portal.cli.keys.require_database", lambda: None)  # The schema is not migrated.
     (tmp_path / "keys").mkdir()
     key = load_or_make_signer(tmp_path / "keys" / "log.seed", "localhost:8000/log")
     with FakeWitness(key.vkey) as witness, FakeAuthorities() as authorities:
         (tmp_path / "authority.pem").write_text(authorities.pem())
-        parties = {"witnesses": ((witness.vkey, witness.url),), "anchor_urls": (authorities.url + "tsa",)}
-        with small_app(tmp_path, sqlite_template, **parties) as app:
+        attesters = {"witnesses": ((witness.vkey, witness.url),), "anchor_urls": (authorities.url + "tsa",)}
+        with small_app(tmp_path, sqlite_template, **attesters) as app:
             db.run(write, make_actor(), count=3)
             yield app, witness
 

@@ -61,16 +61,16 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Path:
     staff = get_actor(demo.STAFF_EMAIL)
     (campaign,) = db.read(campaigns.list_campaigns, staff)
     (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=campaign.id)
-    for address in (
+    for email in (
         demo.FEATURED_EMAILS[1],
         "aoi@midorinomori.example",
         "seun@northlight.example",
         "izumi@tegaki-guild.example",
     ):
-        scenario.approve_round(get_actor(address), round_.id)
+        scenario.approve_round(get_actor(email), round_.id)
     db.run(signoffs.close_round, staff, round_id=round_.id)
-    for address in (demo.OFFICER_EMAIL, "iris@alliance.example")[: round_.officers_needed]:
-        officer = get_actor(address)
+    for email in (demo.OFFICER_EMAIL, "iris@alliance.example")[: round_.officers_needed]:
+        officer = get_actor(email)
         digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
         db.run(signoffs.countersign_letter, officer, round_id=round_.id, **digests)
     view = scenario.issue_letter(staff, round_.letter_id, installation, make_worker(installation))
@@ -145,11 +145,11 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     with pytest.raises(PortalError):
         db.run(members.accept_invitation, anonymous, token=token, name="Somebody", password=scenario.PASSWORD)
 
-    again = run_command(data, "init", "--admin", "makoto@alliance.example")
-    assert again.returncode == 1
-    assert "/invitation/" not in again.stdout
-    assert again.stderr.strip()
-    assert "Traceback" not in again.stderr
+    second_run = run_command(data, "init", "--admin", "makoto@alliance.example")
+    assert second_run.returncode == 1
+    assert "/invitation/" not in second_run.stdout
+    assert second_run.stderr.strip()
+    assert "Traceback" not in second_run.stderr
 
 
 def test_repeated_init_keeps_the_keys_and_rejects_an_invalid_admin_email(tmp_path):
@@ -159,9 +159,9 @@ def test_repeated_init_keeps_the_keys_and_rejects_an_invalid_admin_email(tmp_pat
     keys = {path: path.read_bytes() for path in (data / "keys").iterdir()}
     assert run_command(data, "init").returncode == 0
     assert {path: path.read_bytes() for path in (data / "keys").iterdir()} == keys
-    bad = run_command(data, "init", "--admin", "not an address")
-    assert bad.returncode == 1
-    assert "Traceback" not in bad.stderr
+    rejected = run_command(data, "init", "--admin", "not an address")
+    assert rejected.returncode == 1
+    assert "Traceback" not in rejected.stderr
 
 
 # --- worker ---------------------------------------------------------------------------------------
@@ -221,14 +221,15 @@ def test_a_worker_stops_on_sigterm(tmp_path):
 
 
 def tables_written(data: Path) -> set[str]:
+    """Return ``{"job"}`` once the job table has a row, otherwise an empty set."""
     with sqlite3.connect(f"file:{data / 'rensho.db'}?mode=ro", uri=True) as connection:
         return {"job"} if connection.execute("SELECT count(*) FROM job").fetchone()[0] else set()
 
 
 def wait_until(condition, seconds: float = 30) -> None:
-    until = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     while not condition():
-        assert time.monotonic() < until, "timed out"
+        assert time.monotonic() < deadline, "timed out"
         time.sleep(0.1)
 
 
@@ -308,8 +309,8 @@ def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
         assert result.returncode == 1
         assert result.stdout.startswith("There is no evidence that this file is a letter")
     # A file that is not a key, certificate or proof fails verification without a traceback.
-    for wrong in (1, 3, 5):
-        invalid_options = [*all_options[:wrong], letter, *all_options[wrong + 1 :]]
+    for index in (1, 3, 5):
+        invalid_options = [*all_options[:index], letter, *all_options[index + 1 :]]
         result = run_command(data, "verify", "--offline", *invalid_options, letter)
         assert result.returncode == 1, result
         assert "Traceback" not in result.stderr

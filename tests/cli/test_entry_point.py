@@ -133,6 +133,6 @@ def test_the_demo_ignores_the_settings_of_a_real_installation(start_demo, tmp_pa
     assert (settings.mail, settings.base_url) == ("inbox", "http://localhost:8123")
 
 
-def test_the_demo_uses_a_data_folder_that_is_given(start_demo, tmp_path):
+def test_demo_uses_the_configured_data_folder_and_time_zone(start_demo, tmp_path):
     settings = start_demo(RENSHO_DATA=str(tmp_path / "mine"), RENSHO_TIMEZONE="Europe/Paris")
     assert (settings.demo, settings.data_dir, settings.timezone) == (True, tmp_path / "mine", "Europe/Paris")

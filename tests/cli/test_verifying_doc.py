@@ -183,7 +183,7 @@ def test_documented_shell_commands_verify_a_genuine_letter(files):
     others = [block for block in blocks if not block.startswith("rensho ")]
     outputs = [run_shell(block, files) for block in others]
     assert len(outputs) == 6
-    seal, fingerprints, checked, _attachments, schedule, entry = outputs
+    seal, fingerprints, cms_output, _attachments, schedule, entry = outputs
     assert "Signature is Valid" in seal
     assert "Total document signed" in seal
     digits = [
@@ -192,6 +192,6 @@ def test_documented_shell_commands_verify_a_genuine_letter(files):
     ]
     assert digits[0] == digits[1]
     assert len(digits[0]) == 64
-    assert re.search(r"(CMS )?Verification successful", checked)
+    assert re.search(r"(CMS )?Verification successful", cms_output)
     assert schedule.split()[0] == schedule.split()[-1].removeprefix("sha256:")
     assert f'"file":"sha256:{entry.splitlines()[-1].split()[0].rpartition("}")[2]}"' in entry

@@ -39,7 +39,7 @@ def test_permission_check_without_role_raises_forbidden():
 
 def test_signing_requires_recent_step_up_authentication():
     act = make_actor(Role.signatory, member_id="a" * 32)
-    late = make_actor(
+    expired = make_actor(
         Role.signatory,
         member_id="a" * 32,
         at=act.at + STEP_UP_MAX_AGE + timedelta(seconds=1),
@@ -47,10 +47,10 @@ def test_signing_requires_recent_step_up_authentication():
     )
     require_permission(act, Permission.signoff_place)
     with pytest.raises(StepUpRequiredError):
-        require_permission(late, Permission.signoff_place)
-    never = make_actor(Role.signatory, member_id="a" * 32, proof=None)
+        require_permission(expired, Permission.signoff_place)
+    no_step_up = make_actor(Role.signatory, member_id="a" * 32, proof=None)
     with pytest.raises(StepUpRequiredError):
-        require_permission(never, Permission.signoff_place)
+        require_permission(no_step_up, Permission.signoff_place)
 
 
 def test_system_actor_has_every_permission(staff):
@@ -123,13 +123,13 @@ def test_step_up_proof_is_bound_to_permission_and_digest():
     binding = step_up_binding("round", "sha256:text")
     act = make_actor(Role.officer, at=at, proof=StepUpProof(Permission.countersignature_place, binding, at))
     require_permission(act, Permission.countersignature_place, about=binding)
-    for permission, about in (
+    for permission, digest in (
         (Permission.countersignature_refuse, binding),
         (Permission.countersignature_place, step_up_binding("round", "sha256:other")),
         (Permission.countersignature_place, ""),
     ):
         with pytest.raises(StepUpRequiredError):
-            require_permission(act, permission, about=about)
+            require_permission(act, permission, about=digest)
     require_permission(act, Permission.countersignature_refuse, to_look=True)
 
 

@@ -17,12 +17,12 @@ def uninstall(extra: extras.Extra, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setitem(sys.modules, module, None)
 
 
-def test_every_extra_is_declared_and_in_requirements_txt():
+def test_every_extra_is_declared_in_pyproject_and_installed():
     declared = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]
-    known = [value for value in vars(extras).values() if isinstance(value, extras.Extra)]
-    assert {extra.name for extra in known} == set(declared) - {"all"}
-    assert declared["all"] == [f"rensho[{','.join(extra.name for extra in known)}]"]
-    assert all(extra.is_installed() for extra in known)
+    defined = [value for value in vars(extras).values() if isinstance(value, extras.Extra)]
+    assert {extra.name for extra in defined} == set(declared) - {"all"}
+    assert declared["all"] == [f"rensho[{','.join(extra.name for extra in defined)}]"]
+    assert all(extra.is_installed() for extra in defined)
 
 
 @pytest.mark.parametrize(

@@ -70,6 +70,7 @@ class CorrespondenceFixture:
     stranger: Actor
 
     def later(self, act: Actor, **delta: float) -> Actor:
+        """Return *act* with its time advanced by *delta* and a fresh step-up proof."""
         from dataclasses import replace
 
         at = act.at + timedelta(**delta)
@@ -91,19 +92,19 @@ def issued(database, make_scenario, tmp_path) -> IssuedLetterFixture:
 
 @pytest.fixture
 def app_and_letter(tmp_path, database, make_scenario):
-    """Yield the application and a sealed letter, on SQLite."""
+    """Yield the application and a sealed letter, on each supported database."""
     with small_app(tmp_path, database) as app:
         yield app, IssuedLetterFixture(make_scenario(6, officers=1), app.extensions["rensho-house"])
 
 
 def create_correspondence_fixture() -> CorrespondenceFixture:
-    members = [new_id() for _ in range(4)]
+    member_ids = [new_id() for _ in range(4)]
     actors = [
-        make_actor(Role.signatory, Role.contributor, member_id=member_id, at=AT) for member_id in members
+        make_actor(Role.signatory, Role.contributor, member_id=member_id, at=AT) for member_id in member_ids
     ]
     fixture = CorrespondenceFixture(new_id(), new_id(), new_id(), make_actor(*ALL_STAFF, at=AT), *actors)
 
-    def rows(session, _act) -> None:
+    def insert_rows(session, _act) -> None:
         for act in (fixture.staff, *actors):
             insert(session, "person", id=act.person_id)
         insert(
@@ -113,7 +114,7 @@ def create_correspondence_fixture() -> CorrespondenceFixture:
             title={"en": "Case"},
             addressee={"names": {"en": "X"}},
         )
-        for number, member in enumerate(members):
+        for number, member in enumerate(member_ids):
             insert(session, "member", id=member)
             if number < 3:
                 state = "declined" if number == 2 else "joined"
@@ -129,7 +130,7 @@ def create_correspondence_fixture() -> CorrespondenceFixture:
             round_id, letter_id = new_id(), new_id()
             insert(session, "letter", id=letter_id, campaign_id=fixture.campaign_id, number=number)
             insert(session, "round", id=round_id)
-            for member in members[:2]:
+            for member in member_ids[:2]:
                 insert(session, "roll_entry", round_id=round_id, member_id=member)
             insert(
                 session,
@@ -151,5 +152,5 @@ def create_correspondence_fixture() -> CorrespondenceFixture:
                 file_digest=digest_bytes(SEALED[edition]),
             )
 
-    db.run(rows, fixture.staff)
+    db.run(insert_rows, fixture.staff)
     return fixture

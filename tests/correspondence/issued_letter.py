@@ -57,6 +57,7 @@ class IssuedLetterFixture:
         return self.issue_with(*members)
 
     def member(self, number: int) -> Actor:
+        """Return the signer of the member at index *number*."""
         return self.scenario.signatories[self.scenario.member_ids[number]]
 
     def get_addenda(self, edition: str = "public"):

@@ -20,6 +20,7 @@ DEMAND = Demand(1, {"en": "Stop.", "ja": "停止すること。"}, DAY)
 
 
 def answer(day: int, **assessed: str) -> AssessedResponse:
+    """Return a response on *day* December. ``d1="met"`` assesses demand 1 as met."""
     return AssessedResponse(
         datetime(2026, 12, day, tzinfo=UTC), {int(key[1:]): A(value) for key, value in assessed.items()}
     )

@@ -95,7 +95,7 @@ def test_stage_page_shows_the_reason_and_drafts_report_the_responses(app_and_let
 def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
     staff, scope = issued.scenario.staff, {"campaign_id": issued.scenario.campaign_id}
 
-    def parties():
+    def list_parties():
         text = documents.render_document_text(
             issued.run(escalation.build_escalation_draft, purpose="terms", today=TODAY), "en"
         )
@@ -103,7 +103,7 @@ def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
 
     def assert_unavailable(message):
         with pytest.raises(Conflict, match=message):
-            parties()
+            list_parties()
 
     def record_opinion(act=staff, circle=None, *, cleared=True):
         circle = circle or db.read(mandates.get_negotiation_clearance, staff, **scope).circle
@@ -127,14 +127,14 @@ def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
         record_opinion(replace(staff, roles=staff.roles - {Role.counsel}))
     record_opinion(cleared=False)
     assert_unavailable("Counsel")
-    earlier = record_opinion()
-    assert parties() == [0]
+    stale_circle = record_opinion()
+    assert list_parties() == [0]
     db.run(mandates.set_mandate, issued.member(4), **scope, given=True)
     assert_unavailable("Counsel")
     with pytest.raises(StaleDataError):
-        record_opinion(circle=earlier)
+        record_opinion(circle=stale_circle)
     record_opinion()
-    assert parties() == [0, 4]
+    assert list_parties() == [0, 4]
     db.run(mandates.set_mandate, issued.member(0), **scope, given=False)
     db.run(campaigns.end_participation, issued.member(4), **scope, member_id=issued.scenario.member_ids[4])
     assert_unavailable("No member has granted")

@@ -1,4 +1,4 @@
-"""Companies join an issued letter through Add signers and Countersign and add."""
+"""Companies join an issued letter through the "Add signers" and "Countersign and add" buttons."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -56,13 +56,14 @@ def list_roll(issued):
 
 
 def press(client, html, name, **fields):
+    """Submit the first form in *html* that has a button called *name*, and follow redirects."""
     (form,) = lxml.html.fromstring(html).xpath("(//form[.//button[@name=$name]])[1]", name=name)
     data = {**dict(form.form_values()), name: "1", **fields}
     return client.post(form.action, data=data, follow_redirects=True)
 
 
 def add_signers(issued, lines=""):
-    """Follow Add signers from Status, paste any *lines*, and send. Return the page of Review."""
+    """Follow "Add signers" on the status page, paste any *lines* and send. Return the review page."""
     staff = client_of(issued.app, issued.scenario.staff)
     status = lxml.html.fromstring(staff.get(f"/rounds/{issued.issue.round_id}").text)
     (path,) = status.xpath("//a[. = 'Add signers']/@href")
@@ -76,11 +77,11 @@ def add_signers(issued, lines=""):
 
 
 def countersign_and_add(issued):
-    scenario, house = issued.scenario, issued.app.extensions["rensho-house"]
+    scenario, installation = issued.scenario, issued.app.extensions["rensho-house"]
     view, officer = scenario.round, scenario.officers[0]
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-    issue = db.run(issuance.countersign_and_issue, officer, round_id=view.id, house=house, **digests)
-    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=house)
+    issue = db.run(issuance.countersign_and_issue, officer, round_id=view.id, house=installation, **digests)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     return db.read(letters.get_issue, scenario.staff, issue.id)
 
 
@@ -121,7 +122,7 @@ def test_round_for_late_signatures_is_opened_once_with_an_empty_roll(issued):
     assert list_roll(issued) == []
 
 
-def test_round_without_a_signature_cannot_be_added_and_lapses_quietly(issued):
+def test_round_without_a_signature_cannot_be_added_and_lapses_without_email(issued):
     add_signers(issued)
     with pytest.raises(Conflict):
         countersign_and_add(issued)
@@ -131,7 +132,7 @@ def test_round_without_a_signature_cannot_be_added_and_lapses_quietly(issued):
     assert list_mail("signoffs/lapsed") == list_mail("signoffs/lapsed_staff") == []
 
 
-def test_nobody_joins_while_a_closed_round_awaits_its_countersignature(issued):
+def test_new_round_cannot_open_while_a_closed_one_awaits_countersignature(issued):
     add_signers(issued)
     issued.scenario.carry(2)
     with pytest.raises(Conflict):
@@ -139,7 +140,7 @@ def test_nobody_joins_while_a_closed_round_awaits_its_countersignature(issued):
 
 
 @pytest.mark.integration
-def test_late_company_is_asked_in_three_submissions_and_told_that_the_letter_is_issued(issued):
+def test_late_company_is_added_to_the_roll_and_emailed_that_the_letter_is_issued(issued):
     review = add_signers(issued, lines=f"Quay Books Ltd, Lee Park, {NEWCOMER}")
     assert lxml.html.fromstring(review).xpath("//*[@name='threshold' or @name='abstentions']") == []
     assert sorted(list_roll(issued)) == ["Company 2, Inc.", "Company 3, Inc.", "Quay Books Ltd"]
@@ -218,7 +219,7 @@ def test_supporters_appear_under_their_own_heading_once_added(issued):
 
 
 @pytest.mark.integration
-def test_statements_for_the_public_page_do_not_grow_with_supporters(issued):
+def test_public_page_query_count_does_not_grow_with_supporters(issued):
     def count_statements(supporters):
         accept_supporters(issued, *(f"Guild {supporters}-{n}" for n in range(supporters)))
         countersign_and_add(issued)
@@ -238,7 +239,7 @@ def test_statements_for_the_public_page_do_not_grow_with_supporters(issued):
 
 
 @pytest.mark.integration
-def test_public_page_offers_the_sign_on_link_only_if_staff_chose_to(issued):
+def test_public_page_shows_the_sign_on_link_only_if_public_and_not_withdrawn(issued):
     def find_offers(**options):
         db.run(links.open_link, issued.scenario.staff, letter_id=issued.issue.letter_id, **options)
         return read_public_page(issued).xpath("//a[starts-with(@href, '/sign-on/')]")

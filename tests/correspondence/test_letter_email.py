@@ -36,6 +36,7 @@ TO, CC = "legal@recipient.example", "counsel@firm.example"
 
 
 def now():
+    """Return the system actor at the current time."""
     return system_actor(datetime.now(UTC))
 
 
@@ -69,7 +70,7 @@ class Office:
         )
 
     def work(self):
-        """Do what the worker does, until staff have been told of any failure."""
+        """Deliver due email and record the outcomes until none remain, as the worker does."""
         while deliver_due(now().at) + db.run(email_outcomes.record_outcomes, now()):
             pass
 
@@ -91,6 +92,7 @@ class Office:
         return dict(form.form_values())
 
     def edition(self, issue):
+        """Return the PDF of the recipient edition of *issue*."""
         (edition,) = (edition for edition in issue.editions if edition.edition == "addressee")
         return self.house.files.get(edition.file_digest)
 
@@ -117,9 +119,9 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
     form |= {"to": f'"Doe, Jane" <{TO}>', "cc": f"{CC}; {TO.upper()}", "subject": "Ours\r\nBcc: x@y.example"}
     form["note"] += "\n<b>{{ 1 + 1 }}</b>"
     assert [office.client.post(office.path, data=form).status_code for _ in range(2)] == [303, 303]
-    late = office.client.post(office.path, data=other_tab)
-    assert late.status_code == 409
-    assert "press@recipient.example" in late.text
+    conflict = office.client.post(office.path, data=other_tab)
+    assert conflict.status_code == 409
+    assert "press@recipient.example" in conflict.text
     assert office.states() == ["queued", "queued"]
     assert not office.correspondence().is_delivered
 
@@ -169,7 +171,7 @@ def test_concurrent_requests_send_once(office):
     assert office.states() == ["queued"]
 
 
-def test_refused_copy_fails_alone_and_is_hidden_from_members_and_the_email_log(office):
+def test_rejected_cc_fails_alone_is_hidden_from_members_and_cannot_be_resent_from_the_log(office):
     office.relay.replies[f"RCPT TO:<{CC}>"] = "550 5.7.1 blocked"
     _, copy = office.send(cc=[CC])
     office.work()
@@ -177,12 +179,12 @@ def test_refused_copy_fails_alone_and_is_hidden_from_members_and_the_email_log(o
     assert letter.is_delivered
     assert [(failed.to_text, failed.note) for failed in letter.failures] == [(CC, "550 5.7.1 blocked")]
 
-    member = office.issued.member(0)
-    assert [(seen.to_text, seen.cover_note) for seen in office.correspondence(member).deliveries] == [
+    signer = office.issued.member(0)
+    assert [(item.to_text, item.cover_note) for item in office.correspondence(signer).deliveries] == [
         (TO, None)
     ]
     with pytest.raises(NotFound):
-        db.read(service.get_delivery, member, delivery_id=copy.id)
+        db.read(service.get_delivery, signer, delivery_id=copy.id)
 
     (logged,), _ = db.read(outbox.list_messages, office.staff, state="failed")
     assert (logged.repeatable, db.read(get_mail_warning, now()).failed) == (False, 0)
@@ -241,7 +243,7 @@ def test_unsealed_letter_cannot_be_sent(scenario):
         )
 
 
-def test_test_inbox_is_not_a_delivery_and_rehearsal_is_marked(office, tmp_path):
+def test_email_to_test_inbox_is_not_a_delivery_and_rehearsal_subject_is_marked(office, tmp_path):
     configured = mailer.get_mailer()
     mailer.configure_mailer(
         replace(configured, backend=InboxMailer(tmp_path / "inbox"), apply_stored_settings=None)
@@ -282,7 +284,7 @@ def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_mess
     assert office.received(CC) == []
 
 
-def test_sent_another_way_is_one_submission_dated_now_with_optional_proof(office):
+def test_manual_delivery_is_recorded_in_one_form_dated_now_with_optional_slip(office):
     path = f"/issues/{office.letter.id}/deliveries/new"
     form = office.open_form(path)
     for at in ("", "2099-01-01T10:00"):
@@ -296,7 +298,7 @@ def test_sent_another_way_is_one_submission_dated_now_with_optional_proof(office
     assert (by_post.tracking, by_post.slip.name) == ("12-34", "slip.txt")
 
 
-def test_api_sends_once_and_records_only_under_its_own_scope(office):
+def test_api_sends_once_and_needs_send_scope_to_send_or_record_a_delivery(office):
     def call(scope, path, body=None):
         headers = {"Authorization": f"Bearer {secrets[scope]}"}
         url = f"/api/v1/issues/{office.letter.id}/{path}"

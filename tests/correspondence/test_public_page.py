@@ -201,9 +201,9 @@ def test_works_are_searched_and_paged_without_reading_the_file_again(site, monke
 def test_company_that_removed_its_name_is_not_shown_as_a_creator():
     row = ScheduleRow(1, ("Elm",), ("Elm",), "Mist", "", "", "tv", None, (), ("Ann Lee", "株式会社青葉映像"))
     source = public_schedule._Source("digest", False, frozenset({"Aoba"}), 1, frozenset({"Aoba", "青葉映像"}))
-    shown = public_schedule._read_sources({"digest": write_schedule([row])}, (source,))
-    assert [found.creators for found in shown.search("ann lee")] == [("Ann Lee",)]
-    assert not shown.search("青葉")
+    schedule = public_schedule._read_sources({"digest": write_schedule([row])}, (source,))
+    assert [hit.creators for hit in schedule.search("ann lee")] == [("Ann Lee",)]
+    assert not schedule.search("青葉")
 
 
 def test_work_is_left_out_if_any_of_its_owners_is_excluded():

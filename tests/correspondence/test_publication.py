@@ -21,6 +21,7 @@ HOUR = timedelta(hours=1)
 
 
 def unpacked(response) -> dict[str, bytes]:
+    """Return the files of a ZIP response by name."""
     with zipfile.ZipFile(io.BytesIO(response.data)) as archive:
         return {name: archive.read(name) for name in archive.namelist()}
 
@@ -49,8 +50,8 @@ def test_nothing_is_public_until_the_worker_ends_the_embargo(app_and_letter):
     app, issued = app_and_letter
     issued.run(embargo.set_embargo, until=AT + HOUR)
     issue_path = f"/issues/{issued.letter.id}"
-    early = unpacked(client_of(app, issued.scenario.staff).get(f"{issue_path}/press-kit.zip"))
-    assert early["statement.en.txt"].startswith(b"Embargoed until 21 Nov 2026, 19:00 JST")
+    kit = unpacked(client_of(app, issued.scenario.staff).get(f"{issue_path}/press-kit.zip"))
+    assert kit["statement.en.txt"].startswith(b"Embargoed until 21 Nov 2026, 19:00 JST")
     assert "Under embargo" in client_of(app, issued.member(0)).get(issue_path).text
     for at, status in ((AT + HOUR / 2, 404), (AT + HOUR, 200)):
         app.extensions["rensho-worker"]().drain(at)

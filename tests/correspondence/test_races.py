@@ -15,6 +15,7 @@ pytestmark = pytest.mark.both_databases
 
 
 def run_in_race(*calls):
+    """Run *calls* concurrently, assert that they were serialized, and return their results or errors."""
     with Meeting(len(calls)).held() as meeting:
         results = together(*calls)
     assert meeting.met == 0, "both had decided before either wrote"

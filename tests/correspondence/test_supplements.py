@@ -30,13 +30,13 @@ def list_roll_members(scenario):
 @pytest.mark.integration
 def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issued):
     scenario = issued.scenario
-    other = {
+    changes = {
         "title": {"en": "x"},
         "addressee": {"names": {"en": "Other"}},
         "summary": {},
         "order_rule": "gojuon",
     }
-    db.run(campaigns.update_campaign, scenario.staff, campaign_id=scenario.campaign_id, **other)
+    db.run(campaigns.update_campaign, scenario.staff, campaign_id=scenario.campaign_id, **changes)
     scenario.withdraw(2)
     assert issued.start_supplement() == issued.start_supplement()
     second = issued.issue_with(3, 4)
@@ -126,11 +126,11 @@ def test_notice_is_recorded_once_and_cannot_name_a_hidden_member(issued):
     for kind in ("correction", "withdrawal"):
         with pytest.raises(Conflict):
             issued.run(add_notice, kind=kind, text=valid_text)
-    checked = verification.check_upload(
+    verdict = verification.check_upload(
         issued.installation.files.get(issued.letter.editions[1].file_digest), house=issued.installation
     )
-    assert valid_text["en"] in "\n".join(checked.lines("ja"))
-    result = checked.as_json("en")["since"]
+    assert valid_text["en"] in "\n".join(verdict.lines("ja"))
+    result = verdict.as_json("en")["since"]
     assert (result["members_now"], [item["kind"] for item in result["entries"]]) == (
         2,
         ["correction", "withdrawal"],
@@ -197,8 +197,8 @@ def test_joint_issuer_keeps_its_public_name_and_is_not_required_in_a_supplement(
     database, make_scenario, tmp_path
 ):
     scenario = make_scenario(4, officers=1)
-    marked = {"options": campaigns.LetterOptions(), "issuers": scenario.member_ids[:1]}
-    db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, **marked)
+    changes = {"options": campaigns.LetterOptions(), "issuers": scenario.member_ids[:1]}
+    db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, **changes)
     issued = IssuedLetterFixture(scenario, open_test_installation(tmp_path / "installation"))
     with pytest.raises(Conflict) as caught:
         issued.run(supplements.withdraw_name, issued.member(0))

@@ -50,9 +50,9 @@ def publish(
 def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:
-    staff, member = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
-    home = f"/campaigns/{scenario.campaign_id}/correspondence"
-    assert "has not been sent to its recipient yet" in page_text(staff.get(home))
+    staff, signer = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
+    url = f"/campaigns/{scenario.campaign_id}/correspondence"
+    assert "has not been sent to its recipient yet" in page_text(staff.get(url))
     created = submit(
         staff,
         f"/issues/{scenario.issue_id}/deliveries/new",
@@ -76,28 +76,28 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
         submit(staff, f"{delivery}/confirm", on=delivery, at="2026-11-02T10:00", proof=receipt).status_code
         == 303
     )
-    text = page_text(member.get(home))
+    text = page_text(signer.get(url))
     assert "Delivery confirmed" in text
     assert "123-456" in text
     assert "by Hanako" not in text
-    proof = member.get(f"{delivery}/proof")
+    proof = signer.get(f"{delivery}/proof")
     assert proof.data == "受領".encode()
     assert proof.headers["Content-Disposition"].startswith("attachment")
     assert proof.mimetype == "application/octet-stream"
-    assert member.get(delivery).status_code == 403
+    assert signer.get(delivery).status_code == 403
 
 
 def test_response_form_needs_every_assessment_and_member_sees_them(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:
-    staff, member = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
-    home = f"/campaigns/{scenario.campaign_id}/correspondence"
+    staff, signer = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
+    url = f"/campaigns/{scenario.campaign_id}/correspondence"
 
     form_path = f"/issues/{scenario.issue_id}/responses/new"
-    partly = {"received_at": "2026-11-20T10:00", "from_text": "Prompt Pictures", "summary": "In part."}
-    assert submit(staff, form_path, **partly, demand_1="partly").status_code == 422
-    assert submit(staff, form_path, **partly, demand_1="partly", demand_2="refused").status_code == 303
-    text = page_text(member.get(home))
+    fields = {"received_at": "2026-11-20T10:00", "from_text": "Prompt Pictures", "summary": "In part."}
+    assert submit(staff, form_path, **fields, demand_1="partly").status_code == 422
+    assert submit(staff, form_path, **fields, demand_1="partly", demand_2="refused").status_code == 303
+    text = page_text(signer.get(url))
     assert "Partly met" in text
     assert "Rejected by recipient" in text
 
@@ -118,19 +118,19 @@ def test_failed_delivery_page_shows_the_date_of_failure(app: Flask, scenario: Co
 def test_inquiry_page_shows_the_answer_and_is_hidden_from_other_members(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:
-    staff, member, other = (
+    staff, author, other = (
         client_with_new_seat(app, act) for act in (scenario.staff, scenario.one, scenario.other)
     )
     form_path = f"/campaigns/{scenario.campaign_id}/inquiries/new"
-    assert submit(member, form_path, text="Our hero.", url="javascript:alert(1)").status_code == 422
-    created = submit(member, form_path, text="Our hero.", url="https://video.example/1")
-    inquiry = created.headers["Location"]
-    assert other.get(inquiry).status_code == 404
+    assert submit(author, form_path, text="Our hero.", url="javascript:alert(1)").status_code == 422
+    created = submit(author, form_path, text="Our hero.", url="https://video.example/1")
+    url = created.headers["Location"]
+    assert other.get(url).status_code == 404
     assert "Our hero." not in page_text(other.get(f"/campaigns/{scenario.campaign_id}/correspondence"))
-    assert submit(staff, f"{inquiry}/forward", on=inquiry).status_code == 303
-    assert submit(staff, f"{inquiry}/answer", on=inquiry, answer="").status_code == 422
-    assert submit(staff, f"{inquiry}/answer", on=inquiry, answer="They removed it.").status_code == 303
-    assert "They removed it." in page_text(member.get(inquiry))
+    assert submit(staff, f"{url}/forward", on=url).status_code == 303
+    assert submit(staff, f"{url}/answer", on=url, answer="").status_code == 422
+    assert submit(staff, f"{url}/answer", on=url, answer="They removed it.").status_code == 303
+    assert "They removed it." in page_text(author.get(url))
 
 
 @pytest.mark.parametrize("who", ["declined", "stranger"])

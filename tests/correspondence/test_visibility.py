@@ -66,13 +66,13 @@ def test_member_access_setting_controls_visible_deliveries_and_responses(scenari
 
 def test_inquiry_exhibits_and_answer_email_are_withheld_from_other_members(database, make_scenario):
     scenario = make_scenario(6, officers=1)
-    own, other, *_ = scenario.signatories.values()
+    author, other, *_ = scenario.signatories.values()
     with pytest.raises(ValidationError):
         db.run(
-            service.raise_inquiry, own, campaign_id=scenario.campaign_id, text="See.", exhibits=[FILE] * 11
+            service.raise_inquiry, author, campaign_id=scenario.campaign_id, text="See.", exhibits=[FILE] * 11
         )
     inquiry = db.run(
-        service.raise_inquiry, own, campaign_id=scenario.campaign_id, text="See.", exhibits=[FILE]
+        service.raise_inquiry, author, campaign_id=scenario.campaign_id, text="See.", exhibits=[FILE]
     )
     assert db.read(service.get_inquiry_exhibits, scenario.staff, inquiry_id=inquiry.id) == {1: FILE}
     with pytest.raises(NotFound):
@@ -80,4 +80,4 @@ def test_inquiry_exhibits_and_answer_email_are_withheld_from_other_members(datab
     db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="Removed.")
     recipients_query = "SELECT person.id FROM message JOIN person ON email = recipient WHERE template = 'correspondence/answered'"
     with db.get_database().readers() as session:
-        assert session.scalars(sa.text(recipients_query)).all() == [own.person_id]
+        assert session.scalars(sa.text(recipients_query)).all() == [author.person_id]

@@ -1,4 +1,4 @@
-"""Messages that the released version stored are shown in today's wording, in both languages."""
+"""Messages that the released version stored are shown in the current wording, in both languages."""
 
 import re
 
@@ -40,6 +40,6 @@ def test_renamed_message_needs_only_stored_parameters():
         assert find_placeholders(*forms) <= find_placeholders(released) | count, released
 
 
-def test_wording_kept_for_stored_messages_is_still_used_by_the_rename_table():
+def test_every_retired_message_is_a_target_of_the_rename_table():
     targets = {forms[0] for forms in load_renamed_messages().values()}
     assert {message.msgid for message in RETIRED_MESSAGES} <= targets
