@@ -127,11 +127,11 @@ def test_reminder_route_reminds_selected_members_and_preserves_filters(voting):
     assert voting.names("?vote=missing") == [1, 2]
     assert voting.names("?vote=answered") == [0]
     path = f"/rounds/{scenario.round.id}/reminders?vote=missing&sort=last"
-    chosen = {"member": scenario.member_ids[1], "back": "board"}
-    response = submit(voting.client, path, on="/account", **chosen)
+    fields = {"member": scenario.member_ids[1], "back": "board"}
+    response = submit(voting.client, path, on="/account", **fields)
     assert response.headers["Location"].endswith(f"{voting.path}?vote=missing&sort=last")
     assert "Reminder sent to 1 member." in voting.text()
-    submit(voting.client, path, on="/account", **chosen)
+    submit(voting.client, path, on="/account", **fields)
     assert (
         "Reminders sent to 0 members. 1 member was skipped because it was reminded in the last 24 hours."
         in voting.text()
@@ -143,14 +143,14 @@ def test_reminder_route_reminds_selected_members_and_preserves_filters(voting):
 
 
 def test_lapsed_vote_still_shows_missing_approvals_after_new_vote_opens(voting):
-    scenario, votes = voting.scenario, f"/drafts/{voting.scenario.letter_id}/rounds"
+    scenario, rounds_url = voting.scenario, f"/drafts/{voting.scenario.letter_id}/rounds"
     scenario.sign(0)
     signoffs.close_due_rounds(scenario.at(scenario.staff, NOW + 5 * DAY))
     assert "The quorum was not met by the deadline" in voting.text()
     first = scenario.round.id
     scenario.open("2/3", deadline=NOW + 9 * DAY)
     assert "The quorum was not met by the deadline" not in voting.text()
-    text = voting.client.get(votes).text
+    text = voting.client.get(rounds_url).text
     assert text.index("Signing round 2") < text.index("Signing round 1")
     assert "1 more signature" in text.split("Signing round 1")[1]
     assert "1 more signature" in voting.client.get(f"/rounds/{first}").text
@@ -206,7 +206,7 @@ def test_table_lists_one_page_of_members(voting, monkeypatch):
 def test_row_button_reminds_users_with_accounts_or_says_why_not(voting):
     scenario = voting.scenario
     scenario.sign(0)
-    signed, missing = (f"/drafts/{scenario.letter_id}/signers/{one}/link" for one in scenario.member_ids[:2])
+    signed, missing = (f"/drafts/{scenario.letter_id}/signers/{id_}/link" for id_ in scenario.member_ids[:2])
     assert (signed in voting.text(), missing in voting.text()) == (False, True)
     submit(voting.client, missing, on="/account")
     assert "A reminder is on its way to the company." in voting.text()

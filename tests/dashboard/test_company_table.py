@@ -1,4 +1,4 @@
-"""The table of companies on Status, and the button that sends a company a fresh link."""
+"""The table of companies on the status page, and the button that sends a company a fresh link."""
 
 import csv
 import io
@@ -34,7 +34,7 @@ ACME, AOZORA = "Acme, Inc.", "株式会社青空"
 
 
 class Status:
-    """The secretary's view of the table."""
+    """A staff user's view of the table."""
 
     def __init__(self, app, office):
         self.client, self.path = (
@@ -62,6 +62,7 @@ class Status:
         return self._show(self.client.post(form.action, data=dict(form.form_values()), follow_redirects=True))
 
     def press(self, company):
+        """Submit the form in the row of *company*, which sends it a new link."""
         (form,) = self.rows[company].xpath(".//form")
         return self.submit(form)
 
@@ -88,6 +89,7 @@ def count_reminders(office, view):
 
 
 def list_companies(first, last):
+    """Return a signer list to paste, with the companies numbered in ``range(first, last)``."""
     return "\n".join(f"Firm {n:03}, Person {n}, p{n}@firm{n}.example" for n in range(first, last))
 
 
@@ -163,7 +165,7 @@ def test_row_says_when_a_company_is_not_named_publicly(app, office, naming, note
     assert Status(app, office).text.count(note) == 1
 
 
-def test_original_request_is_sent_once_the_reminder_limit_is_reached(app, office):
+def test_original_request_is_resent_when_the_reminder_limit_is_reached(app, office):
     configure(vote_reminders_most=0)
     view = office.send()
     assert "The reminder limit has been reached" in Status(app, office).press(ACME).text
@@ -188,7 +190,7 @@ def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject
     assert read_mail(JANE)[-1].startswith(subject)
 
 
-def test_change_signer_page_ends_a_forwarded_link_and_keeps_the_signer(app, office):
+def test_replacing_all_links_revokes_the_old_link_and_sends_a_new_one(app, office):
     circulate(office)
     old, status = Visitor(app), Status(app, office).open("?q=jane")
     page = lxml.html.fromstring(status.client.get(status.rows[ACME].xpath("td//a/@href")[-1]).text)
@@ -197,7 +199,7 @@ def test_change_signer_page_ends_a_forwarded_link_and_keeps_the_signer(app, offi
     assert (old.open(old.link).status, Visitor(app).status) == (404, 200)
 
 
-def test_button_says_why_nothing_was_sent_and_never_leaves_the_site(app, office):
+def test_link_button_reports_a_former_member_and_ignores_an_external_back_url(app, office):
     office.send()
     execute(sa.update(Member).where(Member.id == office.members[ACME]).values(left_at=office.staff.at))
     status = Status(app, office)
@@ -258,7 +260,7 @@ def test_statement_count_is_independent_of_the_number_of_companies(app, office):
             set_email_state(f"p{number}@firm{number}.example", "bounced")
         status = Status(app, office)
         execute(sa.update(Message).values(attempts=1))  # Any write empties the query cache.
-        with count_queries() as counted:
+        with count_queries() as queries:
             assert len(status.open().rows) == len(status.open("?q=firm").rows) == last - first
-        counts.append(counted.statements)
+        counts.append(queries.statements)
     assert counts[0] == counts[1]

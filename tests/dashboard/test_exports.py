@@ -47,9 +47,9 @@ def test_members_cannot_start_or_open_campaign_export(app):
     staff = client_with_new_seat(app, scenario.staff)
     task_url = submit(staff, f"/campaigns/{scenario.campaign_id}/tables", on="/account").headers["Location"]
     assert staff.get(task_url).status_code == 200
-    member = client_with_new_seat(app, scenario.one)
-    assert submit(member, f"/campaigns/{scenario.campaign_id}/tables", on="/account").status_code == 403
-    assert member.get(task_url).status_code == 404
+    client = client_with_new_seat(app, scenario.one)
+    assert submit(client, f"/campaigns/{scenario.campaign_id}/tables", on="/account").status_code == 403
+    assert client.get(task_url).status_code == 404
 
 
 def test_exhibits_csv_contains_titles_and_escapes_formulas():

@@ -38,13 +38,13 @@ def test_invited_member_sees_steps_and_can_open_every_link(app):
     assert f"/campaigns/{scenario.campaign_id}" in links
     for link in links:
         assert client.get(link).status_code == 200, link
-    home = f"/campaigns/{scenario.campaign_id}"
-    assert submit(client, f"{home}/answer", on=home, answer="join").status_code == 303
+    url = f"/campaigns/{scenario.campaign_id}"
+    assert submit(client, f"{url}/answer", on=url, answer="join").status_code == 303
     after, _ = open_home(client)
-    assert f"{home}/exhibits" not in after.text  # There are none yet.
+    assert f"{url}/exhibits" not in after.text  # There are none yet.
     for tab in ("works", "correspondence"):
-        assert f'href="{home}/{tab}"' in after.text
-        assert client.get(f"{home}/{tab}").status_code == 200
+        assert f'href="{url}/{tab}"' in after.text
+        assert client.get(f"{url}/{tab}").status_code == 200
 
 
 @pytest.mark.parametrize(
@@ -78,10 +78,10 @@ def test_campaign_pages_return_404_to_uninvited_member(app):
 def test_participant_can_leave_from_campaign_page(app):
     scenario = make_works_scenario()
     client = client_with_new_seat(app, scenario.one)
-    home = f"/campaigns/{scenario.campaign_id}"
-    assert "Stop taking part" in client.get(home).text
-    response = submit(client, f"{home}/leave", on=home, reason="Other plans.")
+    url = f"/campaigns/{scenario.campaign_id}"
+    assert "Stop taking part" in client.get(url).text
+    response = submit(client, f"{url}/leave", on=url, reason="Other plans.")
     assert response.status_code == 303
-    after = client.get(home)
+    after = client.get(url)
     assert "No longer taking part" in after.text
     assert "Stop taking part" not in after.text

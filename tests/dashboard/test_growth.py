@@ -52,11 +52,11 @@ def test_identical_answers_do_not_increase_rows_fetched_for_totals(database, mak
     round_ = scenario.open()
 
     def load_totals(session, act):
-        with count_queries() as counted:
+        with count_queries() as queries:
             tally.get_verdict(session, round_.id, act.at)
             tally.count_open_reservations(session, round_.id, act.at)
             query_groups(session, scenario.campaign_id, "", round_.id)
-        return counted
+        return queries
 
     unanswered = db.read(load_totals, scenario.staff)
     for member in range(8):

@@ -48,16 +48,16 @@ def test_discarded_letter_is_listed_last_and_queries_are_bounded_by_page(app, mo
     scenario = build_scenario(2)
     staff = client_for(app, scenario.staff.person_id)
     list_rows(staff)  # The first request of a session runs additional statements.
-    with count_queries() as alone:
+    with count_queries() as one_letter:
         list_rows(staff)
     _, letter_id = db.run(create_test_campaign, scenario.staff, member_ids=[])
     db.run(signoffs.abandon_letter, scenario.staff, letter_id=letter_id)
-    with count_queries() as with_second:
+    with count_queries() as two_letters:
         [first] = list_rows(staff)
     [second] = list_rows(staff, "/?page=2")
     assert ("Discarded" in first, "Discarded" in second) == (False, True)
     assert "Write letter" not in second
-    assert with_second.statements == alone.statements
+    assert two_letters.statements == one_letter.statements
 
 
 @pytest.mark.integration

@@ -93,12 +93,12 @@ def make_work_rows(*titles):
 def fill(scenario, index, *entries, submit=None):
     """Replace a member's works list with the given rows or titles, and optionally submit it."""
     act = scenario.signatories[scenario.member_ids[index]]
-    where = {"campaign_id": scenario.campaign_id, "member_id": scenario.member_ids[index]}
+    target = {"campaign_id": scenario.campaign_id, "member_id": scenario.member_ids[index]}
     rows = [item if isinstance(item, WorkRow) else make_work_rows(item)[0] for item in entries]
-    db.run(works.replace_rows, act, rows=rows, **where)
+    db.run(works.replace_rows, act, rows=rows, **target)
     if submit:
-        view = db.read(works.get_works_list, act, **where)
-        db.run(works.submit_list, act, consent=submit, shown=view.version, **where)
+        view = db.read(works.get_works_list, act, **target)
+        db.run(works.submit_list, act, consent=submit, shown=view.version, **target)
 
 
 def get_list(scenario, index):
@@ -130,41 +130,41 @@ def join_messages(messages):
     return " | ".join(str(message) for message in messages)
 
 
-# --- what is moved - -------------------------------------------------------------------------------
+# --- what is moved ----------------------------------------------------------------------------------
 
 
 def test_merge_moves_users_and_invitations_but_not_signing_authority(scenario):
-    kept, duplicate = merge_ids(scenario).values()
+    survivor_id, duplicate_id = merge_ids(scenario).values()
     system = system_actor(AT)
-    signatory = scenario.signatories[duplicate].person_id
+    signatory = scenario.signatories[duplicate_id].person_id
     db.run(
         members.invite_person,
         scenario.staff,
         email="kaori@twin.example",
         name="",
         roles=[Role.viewer],
-        member_id=duplicate,
+        member_id=duplicate_id,
     )
-    before = preview(scenario).moving
-    assert "User Signatory 2 (keeps the same roles" in join_messages(before.moves)
-    assert "Signing authority for Signatory 2 must be verified again" in join_messages(before.moves)
-    assert "The invitation to kaori@twin.example" in join_messages(before.moves)
+    plan = preview(scenario).moving
+    assert "User Signatory 2 (keeps the same roles" in join_messages(plan.moves)
+    assert "Signing authority for Signatory 2 must be verified again" in join_messages(plan.moves)
+    assert "The invitation to kaori@twin.example" in join_messages(plan.moves)
     merge(scenario)
-    assert db.read(members.list_seats, system, member_id=duplicate) == ()
-    seats = {item.person_id: item for item in db.read(members.list_seats, system, member_id=kept)}
+    assert db.read(members.list_seats, system, member_id=duplicate_id) == ()
+    seats = {item.person_id: item for item in db.read(members.list_seats, system, member_id=survivor_id)}
     assert signatory in seats
     assert Role.signatory in seats[signatory].granted
     assert Role.signatory not in seats[signatory].roles, "signing authority is not transferable"
-    assert [item.email for item in rows_where(Invitation, Invitation.member_id == kept)] == [
+    assert [item.email for item in rows_where(Invitation, Invitation.member_id == survivor_id)] == [
         "kaori@twin.example"
     ]
-    assert rows_where(Seat, Seat.member_id == duplicate)[0].ended_at is not None
+    assert rows_where(Seat, Seat.member_id == duplicate_id)[0].ended_at is not None
 
 
 def test_merge_combines_roles_and_revokes_duplicate_invitation(scenario):
-    kept, duplicate = merge_ids(scenario).values()
+    survivor, duplicate = merge_ids(scenario).values()
     system = system_actor(AT)
-    person = scenario.signatories[kept].person_id
+    person = scenario.signatories[survivor].person_id
     db.run(members.add_seat, system, person_id=person, member_id=duplicate, roles=[Role.manager])
     db.run(
         members.invite_person,
@@ -180,33 +180,33 @@ def test_merge_combines_roles_and_revokes_duplicate_invitation(scenario):
         email="new@twin.example",
         name="",
         roles=[Role.viewer],
-        member_id=kept,
+        member_id=survivor,
     )
     assert "The invitation to new@twin.example will be revoked." in join_messages(
         preview(scenario).moving.moves
     )
     merge(scenario)
     (seat,) = [
-        item for item in db.read(members.list_seats, system, member_id=kept) if item.person_id == person
+        item for item in db.read(members.list_seats, system, member_id=survivor) if item.person_id == person
     ]
     assert seat.roles >= {Role.signatory, Role.manager}
     states = {
         item.member_id: item.state for item in rows_where(Invitation, Invitation.email == "new@twin.example")
     }
-    assert states == {kept: InvitationState.pending, duplicate: InvitationState.revoked}
+    assert states == {survivor: InvitationState.pending, duplicate: InvitationState.revoked}
 
 
 def test_merge_fills_missing_identifiers_and_resolves_duplicate_to_survivor(scenario):
-    kept, duplicate = merge_ids(scenario).values()
+    survivor_id, duplicate_id = merge_ids(scenario).values()
 
-    def differ(session, _act):
-        survivor, merged = session.get(Member, kept), session.get(Member, duplicate)
+    def set_fields(session, _act):
+        survivor, merged = session.get(Member, survivor_id), session.get(Member, duplicate_id)
         survivor.slug, survivor.names, survivor.contact_email = "first", {"ja": "株式会社第1社"}, ""
         merged.corporate_number, merged.lei = "7000012050002", "529900T8BM49AURSDO55"
 
-    db.run(differ, system_actor(AT))
+    db.run(set_fields, system_actor(AT))
     merge(scenario)
-    survivor, merged = get_row(Member, kept), get_row(Member, duplicate)
+    survivor, merged = get_row(Member, survivor_id), get_row(Member, duplicate_id)
     assert (survivor.slug, survivor.corporate_number, survivor.lei) == (
         "first",
         "7000012050002",
@@ -219,12 +219,12 @@ def test_merge_fills_missing_identifiers_and_resolves_duplicate_to_survivor(scen
     slugs = db.read(
         lambda session, _act: members.find_by_slug(session, ["first", "company-2"]), system_actor(AT)
     )
-    assert slugs == {"first": kept, "company-2": kept}
-    assert db.read(members.resolve_merged_member, system_actor(AT), member_id=duplicate) == kept
-    (earlier,) = db.read(members.list_merged_entries, scenario.staff, member_id=kept)
-    assert (earlier.member.id, earlier.at, earlier.by) == (duplicate, AT, "事務 局子")
+    assert slugs == {"first": survivor_id, "company-2": survivor_id}
+    assert db.read(members.resolve_merged_member, system_actor(AT), member_id=duplicate_id) == survivor_id
+    (entry,) = db.read(members.list_merged_entries, scenario.staff, member_id=survivor_id)
+    assert (entry.member.id, entry.at, entry.by) == (duplicate_id, AT, "事務 局子")
     listed = db.read(members.list_members, scenario.staff, search="Company")
-    assert [view.id for view in listed] == [scenario.member_ids[0], kept]
+    assert [view.id for view in listed] == [scenario.member_ids[0], survivor_id]
 
 
 @pytest.mark.parametrize(
@@ -245,10 +245,10 @@ def test_merge_transfers_campaign_participation(
 ):
     from portal.campaigns.models import Participation, ParticipationState
 
-    kept, duplicate = merge_ids(scenario).values()
+    survivor, duplicate = merge_ids(scenario).values()
 
     def set_states(session, _act):
-        for member_id, state in ((kept, kept_state), (duplicate, duplicate_state)):
+        for member_id, state in ((survivor, kept_state), (duplicate, duplicate_state)):
             row = session.get(Participation, (scenario.campaign_id, member_id))
             if state is None:
                 session.delete(row)
@@ -263,26 +263,26 @@ def test_merge_transfers_campaign_participation(
             lambda session, _act: campaigns.list_participants(session, scenario.campaign_id), system_actor(AT)
         )
     }
-    assert (states.get(kept), states.get(duplicate)) == (kept_after, duplicate_after)
+    assert (states.get(survivor), states.get(duplicate)) == (kept_after, duplicate_after)
 
 
 def test_merge_moves_submitted_works_list_as_draft(scenario):
-    kept, duplicate = merge_ids(scenario).values()
+    survivor, duplicate = merge_ids(scenario).values()
     fill(scenario, 2, "星空", "宙", submit=WorkListing.addressee)
-    before = preview(scenario).moving
-    assert "2 works for “Fable Video 2” (the list must be resubmitted)" in join_messages(before.moves)
-    assert "1 submitted works list" in join_messages(before.stays)
+    plan = preview(scenario).moving
+    assert "2 works for “Fable Video 2” (the list must be resubmitted)" in join_messages(plan.moves)
+    assert "1 submitted works list" in join_messages(plan.stays)
     merge(scenario)
     assert get_list(scenario, 2) is None
     row = get_list(scenario, 1)
     assert (row.state, get_titles(row)) == ("draft", ["星空", "宙"])
     (submission,) = rows_where(Submission, Submission.member_id == duplicate)
     assert submission.count == 2
-    listed = db.read(
+    submissions = db.read(
         lambda session, _act: works.get_latest_submissions(session, scenario.campaign_id), system_actor(AT)
     )
-    assert kept not in listed
-    assert duplicate not in listed, "a member that left the campaign has no list in it"
+    assert survivor not in submissions
+    assert duplicate not in submissions, "a member that left the campaign has no list in it"
 
 
 def test_merge_combines_works_lists_without_duplicates(scenario):
@@ -337,7 +337,7 @@ def test_merge_retains_every_distinct_work(scenario, existing, incoming, added):
         repository.to_work_row(item)
         for item in rows_where(DraftWork, DraftWork.list_id == get_list(scenario, 1).id)
     ]
-    assert rows[len(existing) :] == [incoming[at] for at in added]
+    assert rows[len(existing) :] == [incoming[index] for index in added]
 
 
 def add_invalid_row(scenario, index):
@@ -350,11 +350,11 @@ def test_merge_moves_invalid_rows_and_reopens_the_list(scenario):
     """The undo record is deleted, so that undoing the last change cannot remove the moved rows."""
     fill(scenario, 1, "星空", "海")
     act = scenario.signatories[merge_ids(scenario)["kept_id"]]
-    where = {"campaign_id": scenario.campaign_id, "member_id": merge_ids(scenario)["kept_id"]}
+    target = {"campaign_id": scenario.campaign_id, "member_id": merge_ids(scenario)["kept_id"]}
     add_invalid_row(scenario, 1)
     version = get_list(scenario, 1).version
-    db.run(works.save_row, act, **where, cells={WorkField.title_main: "宙"}, mends=1, shown=version)
-    db.run(works.submit_list, act, **where, consent=WorkListing.public, shown=get_list(scenario, 1).version)
+    db.run(works.save_row, act, **target, cells={WorkField.title_main: "宙"}, mends=1, shown=version)
+    db.run(works.submit_list, act, **target, consent=WorkListing.public, shown=get_list(scenario, 1).version)
     fill(scenario, 2, "星空")
     add_invalid_row(scenario, 2)
     message = "1 row with errors for “Fable Video 2” (the list must be resubmitted)"
@@ -367,7 +367,7 @@ def test_merge_moves_invalid_rows_and_reopens_the_list(scenario):
 
 
 def test_merge_moves_inquiries_and_affiliations(scenario):
-    kept, duplicate = merge_ids(scenario).values()
+    survivor, duplicate = merge_ids(scenario).values()
     db.run(
         correspondence.raise_inquiry,
         scenario.signatories[duplicate],
@@ -377,18 +377,18 @@ def test_merge_moves_inquiries_and_affiliations(scenario):
     db.run(members.add_affiliate, scenario.staff, member_id=duplicate, sister_id=scenario.member_ids[0])
     assert "1 enquiry about AI output" in join_messages(preview(scenario).moving.moves)
     merge(scenario)
-    assert [item.member_id for item in rows_where(Inquiry)] == [kept]
-    assert {item.member_id for item in rows_where(Sister)} == {kept, scenario.member_ids[0]}
+    assert [item.member_id for item in rows_where(Inquiry)] == [survivor]
+    assert {item.member_id for item in rows_where(Sister)} == {survivor, scenario.member_ids[0]}
 
 
 def test_merge_removes_affiliation_between_the_merged_members(scenario):
-    kept, duplicate = merge_ids(scenario).values()
-    db.run(members.add_affiliate, scenario.staff, member_id=duplicate, sister_id=kept)
+    survivor, duplicate = merge_ids(scenario).values()
+    db.run(members.add_affiliate, scenario.staff, member_id=duplicate, sister_id=survivor)
     merge(scenario)
     assert rows_where(Sister) == []
 
 
-# --- what blocks a merge --- -----------------------------------------------------------------------
+# --- what blocks a merge ----------------------------------------------------------------------------
 
 
 def set_member_fields(scenario, **values):
@@ -409,10 +409,10 @@ def assert_merge_blocked(scenario, message, **change):
 
 
 def assert_merge_succeeds(scenario):
-    kept, duplicate = merge_ids(scenario).values()
+    survivor, duplicate = merge_ids(scenario).values()
     assert not preview(scenario).moving.refusals
     merge(scenario)
-    assert get_row(Merged, duplicate).into_id == kept
+    assert get_row(Merged, duplicate).into_id == survivor
 
 
 def test_different_corporate_numbers_block_merge(scenario):
@@ -542,17 +542,17 @@ def test_merge_requires_step_up_bound_to_members_and_preview(scenario):
         proof = StepUpProof(Permission.member_merge, binding, AT - timedelta(minutes=minutes))
         return replace(scenario.staff, proof=proof)
 
-    right = step_up_binding(arguments["kept_id"], arguments["twin_id"], digest)
+    valid_binding = step_up_binding(arguments["kept_id"], arguments["twin_id"], digest)
     for act in (
         replace(scenario.staff, proof=None),
         with_proof(step_up_binding(arguments["twin_id"], arguments["kept_id"], digest)),
         with_proof(step_up_binding(arguments["kept_id"], arguments["twin_id"], "another")),
-        with_proof(right, minutes=6),
-        replace(scenario.staff, proof=StepUpProof(Permission.seat_manage, right, AT)),
+        with_proof(valid_binding, minutes=6),
+        replace(scenario.staff, proof=StepUpProof(Permission.seat_manage, valid_binding, AT)),
     ):
         with pytest.raises(StepUpRequiredError):
             db.run(member_merge.merge_members, act, shown=digest, **arguments)
-    db.run(member_merge.merge_members, with_proof(right), shown=digest, **arguments)
+    db.run(member_merge.merge_members, with_proof(valid_binding), shown=digest, **arguments)
     assert rows_where(Merged)[0].into_id == arguments["kept_id"]
 
 
@@ -566,7 +566,7 @@ def test_unauthorized_roles_cannot_preview_or_merge_members(scenario, role):
         db.run(member_merge.merge_members, act, shown="", **merge_ids(scenario))
 
 
-# --- concurrency -- --------------------------------------------------------------------------------
+# --- concurrency ------------------------------------------------------------------------------------
 
 
 def test_concurrent_vote_opening_and_merge_are_serialized(scenario):
@@ -598,7 +598,7 @@ def test_concurrent_vote_opening_and_merge_are_serialized(scenario):
     assert (get_row(Merged, duplicate) is None) == isinstance(merged, PortalError)
 
 
-# --- duplicate names and numbers --- ---------------------------------------------------------------
+# --- duplicate names and numbers --------------------------------------------------------------------
 
 
 def test_duplicate_corporate_number_error_identifies_existing_member(scenario):

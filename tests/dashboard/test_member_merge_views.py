@@ -42,6 +42,7 @@ def staff(app):
 
 @pytest.fixture
 def pair(app):
+    """Return two members with the same Japanese name."""
     return make_member(), make_member(slug="mizuki-2", en="Mizuki Music Inc.")
 
 
@@ -62,9 +63,9 @@ def digest_in_form(page):
 
 def test_staff_can_merge_members_in_browser_after_confirming_password(app, staff, pair):
     restore_step_up(app)
-    kept, duplicate = pair
-    path = f"/members/{kept.id}/merge"
-    assert path in staff.get(f"/members/{kept.id}")
+    target, duplicate = pair
+    path = f"/members/{target.id}/merge"
+    assert path in staff.get(f"/members/{target.id}")
     assert f"{path}?twin={duplicate.id}" in staff.get(path), "an entry of the same Japanese name is offered"
     assert f"{path}?twin={duplicate.id}" in staff.get(f"{path}?q=mizuki")
     assert "No members found" in staff.get(f"{path}?q=zzz")
@@ -76,34 +77,34 @@ def test_staff_can_merge_members_in_browser_after_confirming_password(app, staff
     assert "Confirm your identity to continue" in staff.post(path, 422, **form)
     assert "Incorrect password" in staff.post(path, 422, **form, password="wrong")
     location = staff.post(path, **form, password=PASSWORD)
-    assert location == f"/members/{kept.id}"
+    assert location == f"/members/{target.id}"
     member_page = staff.get(location)
     assert "Members merged." in member_page
     assert "Merged members" in member_page
     response = staff.client.get(f"/members/{duplicate.id}")
-    assert (response.status_code, response.headers["Location"]) == (302, f"/members/{kept.id}")
+    assert (response.status_code, response.headers["Location"]) == (302, f"/members/{target.id}")
 
 
 def test_blocked_merge_shows_reason_and_hides_button(staff, pair):
-    kept, duplicate = pair
+    target, duplicate = pair
     act = system_actor(datetime.now(UTC))
 
     def set_numbers(session, _act):
         from portal.members.models import Member
 
-        session.get(Member, kept.id).corporate_number = "7000012050002"
+        session.get(Member, target.id).corporate_number = "7000012050002"
         session.get(Member, duplicate.id).corporate_number = "3010001076738"
 
     db.run(set_numbers, act)
-    page = staff.get(f"/members/{kept.id}/merge?twin={duplicate.id}")
+    page = staff.get(f"/members/{target.id}/merge?twin={duplicate.id}")
     assert "have different identifiers" in page
     assert "Merge records</button>" not in page
     text = staff.post(
-        f"/members/{kept.id}/merge",
+        f"/members/{target.id}/merge",
         422,
-        page=f"/members/{kept.id}/merge",
+        page=f"/members/{target.id}/merge",
         twin=duplicate.id,
-        shown=preview_digest(kept, duplicate),
+        shown=preview_digest(target, duplicate),
     )
     assert text.count("have different identifiers") == 2
 
@@ -120,12 +121,16 @@ def preview_digest(kept, duplicate):
 
 
 def test_stale_merge_form_is_redisplayed_with_current_preview(staff, pair):
-    kept, duplicate = pair
+    target, duplicate = pair
     text = staff.post(
-        f"/members/{kept.id}/merge", 422, page=f"/members/{kept.id}/merge", twin=duplicate.id, shown="old"
+        f"/members/{target.id}/merge",
+        422,
+        page=f"/members/{target.id}/merge",
+        twin=duplicate.id,
+        shown="old",
     )
     assert "The records have changed" in text
-    assert digest_in_form(text) == preview_digest(kept, duplicate)
+    assert digest_in_form(text) == preview_digest(target, duplicate)
 
 
 def test_merge_page_for_unknown_member_returns_404(staff, pair):
@@ -134,23 +139,23 @@ def test_merge_page_for_unknown_member_returns_404(staff, pair):
 
 
 def test_only_staff_can_add_and_remove_affiliates(app, staff, pair):
-    kept, duplicate = pair
-    path = f"/members/{kept.id}/sisters"
+    member, affiliate = pair
+    path = f"/members/{member.id}/sisters"
     assert "No affiliates" in staff.get(path)
     assert ">Add</button>" in staff.get(f"{path}?q=mizuki")
-    assert "Select a different company" in staff.post(path, 422, do="add", sister=kept.id)
-    assert staff.post(path, do="add", sister=duplicate.id) == path
+    assert "Select a different company" in staff.post(path, 422, do="add", sister=member.id)
+    assert staff.post(path, do="add", sister=affiliate.id) == path
     assert "Mizuki Music Inc." in staff.get(path)
-    assert f"/members/{duplicate.id}" in staff.get(f"/members/{kept.id}")
-    assert "already affiliates" in staff.post(path, 422, do="add", sister=duplicate.id)
-    manager = sign_in_manager(app, kept)
-    page = manager.get(f"/members/{kept.id}")
+    assert f"/members/{affiliate.id}" in staff.get(f"/members/{member.id}")
+    assert "already affiliates" in staff.post(path, 422, do="add", sister=affiliate.id)
+    manager = sign_in_manager(app, member)
+    page = manager.get(f"/members/{member.id}")
     assert "Affiliates" in page
-    assert f"/members/{duplicate.id}" not in page, "another company's page is not linked"
+    assert f"/members/{affiliate.id}" not in page, "another company's page is not linked"
     manager.get(path, 403)
-    staff.post(path, do="remove", sister=duplicate.id)
+    staff.post(path, do="remove", sister=affiliate.id)
     assert "No affiliates" in staff.get(path)
-    assert "This page does not exist" in staff.post(path, 404, do="remove", sister=duplicate.id)
+    assert "This page does not exist" in staff.post(path, 404, do="remove", sister=affiliate.id)
 
 
 def member_form(**changes):
@@ -171,10 +176,10 @@ def test_member_with_duplicate_name_is_created_only_after_confirmation(staff, pa
     text = staff.post("/members/new", 422, **member_form(name_ja="水城音楽出版株式会社"))
     assert "A member with this name already exists" in text
     assert staff.get("/members").count("/members/0") == before
-    besides = text.split('name="besides"')[1].split('value="')[1].split('"')[0]
-    assert set(besides.split()) == {member.id for member in pair}
+    namesake_ids = text.split('name="besides"')[1].split('value="')[1].split('"')[0]
+    assert set(namesake_ids.split()) == {member.id for member in pair}
     assert staff.post(
-        "/members/new", **member_form(name_ja="水城音楽出版株式会社"), besides=besides
+        "/members/new", **member_form(name_ja="水城音楽出版株式会社"), besides=namesake_ids
     ).startswith("/members/")
 
 
@@ -222,16 +227,16 @@ def test_member_import_preview_flags_duplicate_names(staff, pair):
 
 
 def test_invite_page_suggests_affiliate_users_to_staff_only(app, staff, pair):
-    kept, duplicate = pair
-    manager = sign_in_manager(app, duplicate)
-    sign_in_manager(app, kept, "kaori@mizuki.example")
-    path = f"/members/{kept.id}/invite"
+    member, affiliate = pair
+    manager = sign_in_manager(app, affiliate)
+    sign_in_manager(app, member, "kaori@mizuki.example")
+    path = f"/members/{member.id}/invite"
     assert "Users at affiliates" not in staff.get(path)
-    staff.post(f"/members/{kept.id}/sisters", do="add", sister=duplicate.id)
+    staff.post(f"/members/{member.id}/sisters", do="add", sister=affiliate.id)
     page = staff.get(path)
     assert "Users at affiliates" in page
     person = page.split("/invite?person=")[1].split('"')[0]
     filled = staff.get(f"{path}?person={person}")
     assert 'value="aya@mizuki.example"' in filled
     assert "aya@mizuki.example" not in staff.get(f"{path}?person={'0' * 32}")
-    assert "Users at affiliates" not in manager.get(f"/members/{duplicate.id}/invite")
+    assert "Users at affiliates" not in manager.get(f"/members/{affiliate.id}/invite")

@@ -67,8 +67,8 @@ def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id
 @pytest.mark.integration
 def test_checklist_asks_for_nothing_once_the_letter_is_issued(app_and_letter):
     app, letter = app_and_letter
-    silent = client_for(app, letter.member(5).person_id)
-    steps = silent.get(f"/campaigns/{letter.scenario.campaign_id}/steps").text
+    non_signer = client_for(app, letter.member(5).person_id)
+    steps = non_signer.get(f"/campaigns/{letter.scenario.campaign_id}/steps").text
     assert f"{letter.letter.reference} has been issued." in steps
     assert "To do" not in steps
 

@@ -89,7 +89,7 @@ def create_search_data() -> SearchData:
         "hidden_letter": new_id(),
     }
 
-    def rows(session, _act) -> None:
+    def insert_rows(session, _act) -> None:
         for campaign, title in ((scenario.campaign_id, OWN), (ids["hidden"], CANARY)):
             if title == CANARY:
                 insert(session, "campaign", id=campaign, title={"ja": f"{title}の案件"}, addressee={"names": {"en": "Y"}}, summary={},
@@ -100,8 +100,8 @@ def create_search_data() -> SearchData:
                     {"k": build_search_text([f"{title}の案件"]), "i": campaign},
                 )
             # File names are searched too, and a generated one would sometimes contain "100".
-            named = {"title": {"ja": f"{title}の証拠"}, "note": {}, "file_name": "a.png"}
-            insert(session, "exhibit", campaign_id=campaign, number=7, **named)
+            fields = {"title": {"ja": f"{title}の証拠"}, "note": {}, "file_name": "a.png"}
+            insert(session, "exhibit", campaign_id=campaign, number=7, **fields)
             letter = ids["letter" if title == OWN else "hidden_letter"]
             insert(
                 session,
@@ -157,7 +157,7 @@ def create_search_data() -> SearchData:
             state="sealed",
         )
 
-    db.run(rows, scenario.staff)
+    db.run(insert_rows, scenario.staff)
     for act, word in ((mine, OWN), (other, CANARY)):
         target = {"campaign_id": scenario.campaign_id, "member_id": act.member_id}
         work_rows = [
@@ -241,13 +241,13 @@ def test_viewer_search_returns_no_people(data):
 
 
 def test_invited_member_finds_campaign_but_not_letters_or_exhibits(data):
-    def leave(session, _act):
+    def reset_to_invited(session, _act):
         session.execute(
             sa.text("UPDATE participation SET state = 'invited' WHERE member_id = :m"),
             {"m": data.mine.member_id},
         )
 
-    db.run(leave, data.staff)
+    db.run(reset_to_invited, data.staff)
     assert set(count_hits(data.mine, OWN)) == {"campaigns", "people", "works"}
 
 
@@ -266,7 +266,7 @@ def test_works_are_found_by_identifier_with_or_without_hyphens(data, query):
     assert count_hits(data.mine, query) == {"works": 1}
 
 
-def test_staff_search_submitted_works_and_members_search_drafts(data):
+def test_search_finds_submitted_works_for_staff_and_draft_works_for_members(data):
     target = {"campaign_id": data.campaign_id, "member_id": data.mine.member_id}
     latest = db.read(lambda s, _a: works.get_latest_submission(s, **target), data.staff)
     db.run(works.return_submission, data.staff, **target, submission_id=latest.id, reason="Mend it.")
@@ -424,15 +424,15 @@ def test_search_suggestions_render_as_small_fragment_or_full_page(app, web_data)
     client = client_for_actor(app, web_data.staff)
     page_text(client.get(f"/search/suggest?q={CANARY}"))
     page_text(client.get("/search/suggest"))
-    plain = app.test_client_class.__mro__[1]
-    fragment = plain.open(client, f"/search/suggest?q={CANARY}", headers={"HX-Request": "true"})
+    base_client = app.test_client_class.__mro__[1]
+    fragment = base_client.open(client, f"/search/suggest?q={CANARY}", headers={"HX-Request": "true"})
     assert 0 < fragment.text.count("<li") <= 8
     assert len(fragment.data) < 5_000
     assert "<html" not in fragment.text
     assert "HX-Request" in fragment.headers["Vary"]
     assert (
         CANARY
-        not in plain.open(
+        not in base_client.open(
             client_for_actor(app, web_data.mine),
             f"/search/suggest?q={CANARY}",
             headers={"HX-Request": "true"},
@@ -443,7 +443,7 @@ def test_search_suggestions_render_as_small_fragment_or_full_page(app, web_data)
 def test_search_query_count_is_independent_of_hit_count(app, web_data):
     client = client_for_actor(app, web_data.staff)
 
-    def statements() -> int:
+    def count_statements() -> int:
         count = []
         listener = lambda *_: count.append(1)  # noqa: E731
         sa.event.listen(db.get_database().read, "before_cursor_execute", listener)
@@ -457,7 +457,7 @@ def test_search_query_count_is_independent_of_hit_count(app, web_data):
             create_user(member, f"雲 {n}", Role.viewer)
 
     add_members(0, 2)
-    statements()  # warm the per-process caches
-    few = statements()
+    count_statements()  # warm the per-process caches
+    baseline = count_statements()
     add_members(2, 10)
-    assert statements() == few
+    assert count_statements() == baseline

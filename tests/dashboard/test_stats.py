@@ -103,7 +103,7 @@ def test_stats_count_answers_conditions_stages_and_timeline(database):
     assert [item.have for item in result.vote.best.conditions] == [
         3,
         1,
-    ]  # of the others, the music one counts
+    ]  # assumes that the music company, which has not answered, signs
     assert [count for _, count in result.vote.approvals] == [1, 1]
     assert dict(result.reached) == {"outreach": AT, "letter": AT + timedelta(days=1)}
     messages = [str(item.what) for item in result.happenings]

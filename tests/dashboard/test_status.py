@@ -33,7 +33,7 @@ DAY = timedelta(days=1)
 
 
 def read_status(app, scenario, path=None, client=None):
-    """Open Status, by default as staff and through its tab, and return its parts."""
+    """Open the status page, by default as staff and through its tab, and return its parts."""
     client = client or client_of(app, scenario.staff)
     response = client.get(path or f"/campaigns/{scenario.campaign_id}/status", follow_redirects=True)
     assert response.status_code == 200
@@ -110,7 +110,7 @@ def test_circulated_letter_is_out_for_comments_until_it_is_sent(app):
     assert read_status(app, scenario).stage == "Out for signature"
 
 
-def test_signing_shows_one_title_bar_deadline_and_primary_action(app):
+def test_signing_stage_shows_progress_bar_deadline_and_primary_action_once(app):
     scenario = build_recent_scenario(4)
     open_round(scenario)
     scenario.sign(0)
@@ -158,14 +158,14 @@ def test_cancelled_round_returns_the_letter_to_draft_and_later_points_to_the_cur
         assert (earlier.stage, earlier.primary) == (None, ["View current status"])
 
 
-def test_discarded_letter_says_so(app):
+def test_discarded_letter_shows_its_stage_and_offers_to_write_another(app):
     scenario = build_recent_scenario()
     db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
     status = read_status(app, scenario)
     assert (status.stage, status.primary) == ("Discarded", ["Write letter"])
 
 
-def test_former_overview_and_about_pages_lead_every_staff_role_to_status(app):
+def test_board_and_campaign_urls_redirect_auditor_counsel_and_officer_to_status(app):
     scenario = build_recent_scenario()
     round_, campaign = open_round(scenario), f"/campaigns/{scenario.campaign_id}"
     for role in (Role.auditor, Role.counsel, Role.officer):
@@ -220,7 +220,7 @@ def test_demand_is_overdue_by_the_date_in_the_associations_time_zone(
     monkeypatch.setattr("portal.members.service.resolve_time_zone", lambda *_: zone)
     client = client_of(app, issued.scenario.staff)
     todos = read_status(app, issued.scenario, client=client).todos
-    assert any("passed" in sentence for sentence in todos) is is_overdue
+    assert any("passed" in text for text in todos) is is_overdue
     assert ("Overdue" in client.get("/").text) is is_overdue
 
 
@@ -274,16 +274,16 @@ def test_lists_and_claims_are_no_longer_todos_after_issue(app_and_letter, monkey
 
 
 def count_statements_by_stage(app, members):
-    """Take a letter from comments to issue, and count the statements of Status after a write at each stage."""
+    """Take a letter from comments to issue, and count the status page's SQL statements at each stage."""
     scenario, counts = build_recent_scenario(members), {}
     client = client_of(app, scenario.officers[0])
 
     def measure():
         status = read_status(app, scenario, client=client)  # Also warms the caches of the process.
         commit_unrelated_write(db.get_database())
-        with count_queries() as counted:
+        with count_queries() as queries:
             client.get(status.path)
-        counts[status.stage] = counted.statements
+        counts[status.stage] = queries.statements
 
     circulate(scenario)
     measure()

@@ -25,6 +25,7 @@ from tests.signoffs.scenario import CONSENTS, make_answer
 
 
 def fill(word: str, length: int = 200) -> str:
+    """Repeat *word* to exactly *length* characters, without a trailing space."""
     return (word * length)[: length - 1] + word[0]
 
 
@@ -50,7 +51,7 @@ LONGEST_MEMBER = {
 @pytest.mark.integration
 @pytest.mark.both_databases
 def test_letter_is_issued_with_every_field_at_its_limit(app):
-    office, house = create_office(), app.extensions["rensho-house"]
+    office, installation = create_office(), app.extensions["rensho-house"]
     staff = office.staff
     db.run(
         members.set_association,
@@ -90,8 +91,8 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
     db.run(signoffs.close_round, staff, round_id=round_.id)
     digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
     db.run(signoffs.countersign_letter, staff, round_id=round_.id, **digests)
-    reserved = db.run(issuance.reserve_issue, staff, letter_id=office.letter.id, house=house)
-    issuance.seal_issue(staff, issue_id=reserved.id, house=house)
+    reserved = db.run(issuance.reserve_issue, staff, letter_id=office.letter.id, house=installation)
+    issuance.seal_issue(staff, issue_id=reserved.id, house=installation)
     assert db.read(letters.get_issue, staff, reserved.id).sealed_at is not None
     roll = db.read(lambda session, _act: get_roll(session, round_.id), staff)
     assert db.read(lambda session, _act: count_signatories(session, reserved.id), staff) == 2

@@ -119,11 +119,11 @@ def test_prepared_query_sees_pending_changes_and_skips_an_empty_in_list(database
         session.get_one(Person, key).name = "Ben"
         return db.get_row(session, Person, key).name
 
-    key, late = new_id(), datetime(2199, 1, 1, tzinfo=UTC)
+    key, far_future = new_id(), datetime(2199, 1, 1, tzinfo=UTC)
     add_person("Aki", id=key)
     assert db.run(rename, make_actor()) == "Ben"
-    assert [row.name for row in read(select_people, (key, new_id()), late)] == ["Ben"]
+    assert [row.name for row in read(select_people, (key, new_id()), far_future)] == ["Ben"]
     assert read(db.get_row, Person, new_id()) is None
     with count_queries() as counter:
-        assert not read(select_people, (), late)
+        assert not read(select_people, (), far_future)
     assert counter.statements == 0

@@ -87,10 +87,10 @@ def test_connection_dropped_while_idle_is_replaced_without_an_error(
     database, postgres_admin, monkeypatch, execute
 ):
     monkeypatch.setattr(db.engines, "_PRE_PING_INTERVAL", 3600)
-    process = db.prepared_query(lambda: sa.select(sa.func.pg_backend_pid()))
-    [(before,)] = execute(process)
+    select_pid = db.prepared_query(lambda: sa.select(sa.func.pg_backend_pid()))
+    [(before,)] = execute(select_pid)
     postgres_admin.execute(sa.select(sa.func.pg_terminate_backend(before, 5000)))
-    assert execute(process) != [(before,)]
+    assert execute(select_pid) != [(before,)]
 
 
 @ON_POSTGRES
@@ -113,8 +113,8 @@ def test_locking_a_row_fails_in_a_read_transaction(database):
 @ON_POSTGRES
 def test_a_disconnect_during_copy_replaces_all_connections(database, postgres_admin):
     def copy_after_disconnect(session):
-        process = session.scalar(sa.func.pg_backend_pid())
-        postgres_admin.execute(sa.select(sa.func.pg_terminate_backend(process, 5000)))
+        pid = session.scalar(sa.func.pg_backend_pid())
+        postgres_admin.execute(sa.select(sa.func.pg_terminate_backend(pid, 5000)))
         db.bulk_copy(session, LogHead.__table__, {"id": [1], "size": [0]})
 
     with database.write.connect() as first, database.write.connect() as second:

@@ -49,6 +49,7 @@ for table in TABLES:
 
 @pytest.fixture
 def things(database):
+    """Return the database with the test tables created."""
     with database.write.begin() as connection:
         for table in TABLES:
             table.create(connection)
@@ -163,10 +164,10 @@ def test_lock_row_prevents_lost_updates_between_threads(things):
     run(add, name="a", value=0)
     key = read(lambda s, _a: s.scalars(sa.select(Thing.id)).one())
 
-    def count(session, _act):
+    def increment(session, _act):
         db.lock_row(session, Thing, key).value += 1
 
-    threads = [threading.Thread(target=run, args=(count,)) for _ in range(12)]
+    threads = [threading.Thread(target=run, args=(increment,)) for _ in range(12)]
     for thread in threads:
         thread.start()
     for thread in threads:
@@ -232,35 +233,35 @@ def test_cached_query_is_cached_only_within_one_read_transaction(database):
 def two_nodes(tmp_path, monkeypatch):
     """Yield one SQLite file opened as by two processes, each with a busy timeout of two seconds."""
     monkeypatch.setattr("portal.db.engines._SQLITE_BUSY_TIMEOUT", 2.0)
-    both = [db.Database(f"sqlite:///{tmp_path / 'rensho.db'}") for _ in range(2)]
-    yield both
-    for database in both:
+    nodes = [db.Database(f"sqlite:///{tmp_path / 'rensho.db'}") for _ in range(2)]
+    yield nodes
+    for database in nodes:
         database.dispose()
 
 
 @pytest.mark.integration
 def test_continuous_sqlite_writer_does_not_starve_another_process(two_nodes):
-    """SQLite's own busy handler polls, and rarely does so between two of the other's transactions."""
+    """SQLite's own busy handler polls, and rarely hits the gap between the other writer's transactions."""
     busy, occasional = two_nodes
-    turns, waited, stop = [], [], threading.Event()
+    writes, waits, stop = [], [], threading.Event()
 
     def write_continuously():
-        while not stop.is_set() and len(turns) < 200:
+        while not stop.is_set() and len(writes) < 200:
             with busy.write.begin():
-                turns.append(1)
+                writes.append(1)
                 stop.wait(0.05)
 
     with ThreadPoolExecutor(1) as pool:
-        running = pool.submit(write_continuously)
+        future = pool.submit(write_continuously)
         for _ in range(7):
             time.sleep(0.12)
-            before = len(turns)
+            before = len(writes)
             with occasional.write.begin():
-                waited.append(len(turns) - before)
+                waits.append(len(writes) - before)
         stop.set()
-        running.result()
-    assert 3 < len(turns) < 200
-    assert sorted(waited)[-2] <= 1  # Allow one late attempt on a busy machine.
+        future.result()
+    assert 3 < len(writes) < 200
+    assert sorted(waits)[-2] <= 1  # Allow one late attempt on a busy machine.
 
 
 @pytest.mark.integration

@@ -72,15 +72,15 @@ def _iter_forbidden_updates(table, database):
     for column in table.columns:
         if column.name in table.info["may_change"]:
             continue
-        other = {
+        by_type = {
             sa.Integer: f"coalesce({column.name}, 0) + 1",
             sa.Boolean: f"NOT coalesce({column.name}, false)",
             sa.LargeBinary: "x'00'" if database.is_sqlite else "'\\x00'",
             db.Instant: "'1999-01-01T00:00:00.000000Z'",
             sa.Date: "'1999-01-01'",
         }
-        kind = next((text for type_, text in other.items() if isinstance(column.type, type_)), "'?'")
-        yield f"UPDATE {table.name} SET {column.name} = {kind}"
+        value = next((text for type_, text in by_type.items() if isinstance(column.type, type_)), "'?'")
+        yield f"UPDATE {table.name} SET {column.name} = {value}"
 
 
 def _get_required_values(session, table):
@@ -336,9 +336,9 @@ def test_bulk_copy_raises_the_same_errors_as_other_statements(database):
         db.bulk_copy(session, db.Base.metadata.tables["log_head"], {"id": ids, "size": [0] * len(ids)})
 
     def disconnect(session, act):
-        own = session.scalar(sa.text("SELECT pg_backend_pid()"))
+        pid = session.scalar(sa.text("SELECT pg_backend_pid()"))
         with database.read.connect() as other:
-            other.execute(sa.text("SELECT pg_terminate_backend(:own, 5000)"), {"own": own})
+            other.execute(sa.text("SELECT pg_terminate_backend(:own, 5000)"), {"own": pid})
         copy(session, act, [1])
 
     with pytest.raises(Conflict):

@@ -93,16 +93,16 @@ def test_container_image_runs_unprivileged_and_includes_only_listed_files():
 
 
 def test_container_image_includes_every_file_that_the_application_reads():
-    reads = set()
+    names = set()
     for path in (ROOT / "portal").rglob("*.py"):
-        reads |= set(re.findall(r'\bROOT / "([\w.]+)"', path.read_text("utf-8")))
+        names |= set(re.findall(r'\bROOT / "([\w.]+)"', path.read_text("utf-8")))
     development_only = {
         "docs",
         "tests",
         "var",
     }  # Used by `make guides` and similar targets, and as the default data folder.
     assert {
-        name for name in reads if name not in (ROOT / ".dockerignore").read_text("utf-8")
+        name for name in names if name not in (ROOT / ".dockerignore").read_text("utf-8")
     } <= development_only
 
 
@@ -142,9 +142,11 @@ def test_git_ignores_the_secrets():
 
 def test_setting_names_match_the_variables_that_the_code_reads():
     source = "".join(path.read_text("utf-8") for path in (ROOT / "portal" / "config").glob("*.py"))
-    read = set(re.findall(r'"(RENSHO_[A-Z0-9_]*[A-Z0-9])"', source))
-    read |= {f"{name}_FILE" for name in re.findall(r'read_(?:secret|authority_urls)\(env, "(\w+)"\)', source)}
-    assert read == SETTING_NAMES
+    names = set(re.findall(r'"(RENSHO_[A-Z0-9_]*[A-Z0-9])"', source))
+    names |= {
+        f"{name}_FILE" for name in re.findall(r'read_(?:secret|authority_urls)\(env, "(\w+)"\)', source)
+    }
+    assert names == SETTING_NAMES
 
 
 def test_only_unknown_settings_get_a_warning():
@@ -183,8 +185,8 @@ def test_docs_name_only_existing_settings_and_list_every_setting():
         for name in re.findall(r"RENSHO_[A-Z0-9_]+[A-Z0-9]", path.read_text("utf-8"))
     }
     assert mentioned <= VARIABLE_NAMES | TOOL_VARIABLES
-    listed = (ROOT / "docs" / "deployment.md").read_text("utf-8")
-    assert sorted(name for name in VARIABLE_NAMES if f"`{name}`" not in listed) == []
+    guide = (ROOT / "docs" / "deployment.md").read_text("utf-8")
+    assert sorted(name for name in VARIABLE_NAMES if f"`{name}`" not in guide) == []
 
 
 @pytest.mark.parametrize("path", sorted(DEPLOY.glob("*.sh")), ids=lambda path: path.name)
