@@ -11,7 +11,7 @@ from portal.drafting.text.document import Block, BlockKind, BodyImage
 from portal.drafting.text.inline import Run, write_inline
 from portal.drafting.text.plain_text import ParsedText
 
-# Everything here means something in one of the formats.
+# Each of these has a special meaning in one of the import or export formats.
 WORDS = st.lists(
     st.sampled_from(
         [

@@ -66,7 +66,7 @@ class CanaryApp:
     def plant_canaries(self):
         """Create comments and proposals of every kind, and staff's responses to them."""
         scenario, author, everybody = self.scenario, get_signatory(self.scenario), Audience.participants
-        (place, words), first = get_passage(scenario), get_latest_revision(scenario)
+        (place, passage), first = get_passage(scenario), get_latest_revision(scenario)
         private = post_comment(scenario, author, "canarycomment")
         post_comment(scenario, scenario.staff, "canaryanswer", answers=private.id, audience=everybody)
         post_comment(scenario, scenario.staff, "canarynote", answers=private.id)
@@ -96,7 +96,7 @@ class CanaryApp:
             language="en",
             reason="canarywhy",
             audience=Audience.staff,
-            changes=[TextChange(ChangeKind.reword, place, len(words), len(words), " canaryproposal")],
+            changes=[TextChange(ChangeKind.reword, place, len(passage), len(passage), " canaryproposal")],
             source="canaryfile.docx",
         )
         db.run(proposals.decline_proposal, scenario.staff, proposal_id=proposal.id, reason="canarydeclined")
@@ -123,7 +123,7 @@ def create_outsider():
     """Create a user whose member does not take part in the campaign."""
     person, company = new_id(), new_id()
 
-    def rows(session, _act):
+    def insert_rows(session, _act):
         insert(session, "member", id=company, names={"en": "Stranger, Inc."})
         insert(
             session,
@@ -134,7 +134,7 @@ def create_outsider():
         )
 
     act = make_actor(Role.signatory, Role.manager, member_id=company, person_id=person)
-    db.run(rows, act)
+    db.run(insert_rows, act)
     return act
 
 
@@ -186,7 +186,7 @@ def test_no_page_leaks_private_comments_to_other_users(planted, who):
 
 def test_canary_leaks_when_visibility_filter_is_disabled(planted, monkeypatch):
     monkeypatch.setattr(
-        policy, "filter_readable_ids", lambda written, _reader, _when: frozenset(item.id for item in written)
+        policy, "filter_readable_ids", lambda items, _reader, _when: frozenset(item.id for item in items)
     )
     leaked = find_canaries_in_response(
         planted.other.get(f"/drafts/{planted.url_values['letter_id']}/comments")
@@ -212,11 +212,11 @@ def test_no_email_leaks_private_comments_to_other_users(planted):
     planted.app.extensions["rensho-worker"]().drain(datetime.now(UTC))
     with db.get_database().read.connect() as connection:
         query = sa.text("SELECT email FROM person WHERE id = :id")
-        mine = connection.scalar(query, {"id": get_signatory(planted.scenario).person_id})
+        author_email = connection.scalar(query, {"id": get_signatory(planted.scenario).person_id})
     mails = {True: "", False: ""}
     for path in planted.app.extensions["rensho-settings"].outbox_dir.glob("*.eml"):
         message = email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
-        mails[f"To: {mine}" in path.read_text()] += (
+        mails[f"To: {author_email}" in path.read_text()] += (
             f"{message['Subject']} {message.get_body(('plain',)).get_content()}"
         )
     assert find_canaries(mails[True]) == {"canaryreason", "canarydeclined"}

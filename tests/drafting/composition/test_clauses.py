@@ -34,7 +34,7 @@ def test_builtin_clause_has_both_languages_and_legal_source(clause: Clause):
     assert clause.jurisdiction in JURISDICTIONS
     assert set(clause.text) == {"en", "ja"}
     assert set(SLOT.findall(clause.text["en"])) == set(SLOT.findall(clause.text["ja"]))
-    assert not [words for words in clause.text.values() if check_marks(words)]
+    assert not [text for text in clause.text.values() if check_marks(text)]
     assert clause.released_on is None
     if clause.jurisdiction != "any":
         assert clause.citation
@@ -57,12 +57,12 @@ def test_every_jurisdiction_has_law_clauses_and_rebuttals(jurisdiction, tone):
     law = select_clauses(load_builtin_clauses(), ClausePurpose.law, jurisdiction, tone)
     assert len(law) >= (1 if tone is Tone.request else 3)
     assert all(check_clause_usable(clause, DAY) is None for clause in law)
-    answers = {
+    rebuttals = {
         clause.id
         for clause in select_clauses(load_builtin_clauses(), ClausePurpose.frame, jurisdiction, tone)
     }
-    assert answers >= {f"{jurisdiction}-frame-{frame}" for frame in FRAMES[jurisdiction]}
-    assert "any-frame-publicly-available" in answers
+    assert rebuttals >= {f"{jurisdiction}-frame-{frame}" for frame in FRAMES[jurisdiction]}
+    assert "any-frame-publicly-available" in rebuttals
 
 
 def test_optional_clause_is_selected_only_when_named():

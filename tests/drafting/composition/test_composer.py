@@ -87,14 +87,14 @@ def test_composed_letter_has_no_member_count_or_unfilled_placeholder(brief):
 
 def test_every_composed_passage_records_its_source_clause(brief):
     composition = compose_draft(brief, NAMES, on=DAY)
-    places = {
+    locations = {
         f"{section.id}/{block.id}"
         for section in composition.document.sections["en"]
         for block in section.blocks
     }
-    assert set(composition.origins) == places
-    known = {clause.id for clause in load_builtin_clauses()} | {""}
-    assert set(composition.origins.values()) <= known
+    assert set(composition.origins) == locations
+    clause_ids = {clause.id for clause in load_builtin_clauses()} | {""}
+    assert set(composition.origins.values()) <= clause_ids
 
 
 def test_composition_is_deterministic(brief):
@@ -151,8 +151,8 @@ def test_each_jurisdiction_gets_own_law_section_in_brief_order(brief):
     assert [section.id for section in document.sections["en"]][4:7] == ["law", "law-jp", "frame"]
     assert "European Union" in text_of(document, "en", "law")
     assert "Article 30-4" in text_of(document, "en", "law-jp")
-    answers = [clause for place, clause in composition.origins.items() if place.startswith("frame/")]
-    assert answers == ["any-frame-opt-out-3", "eu-frame-opt-out", "jp-frame-opt-out", "any-frame-opt-out-2"]
+    rebuttals = [clause for key, clause in composition.origins.items() if key.startswith("frame/")]
+    assert rebuttals == ["any-frame-opt-out-3", "eu-frame-opt-out", "jp-frame-opt-out", "any-frame-opt-out-2"]
 
 
 def test_mutually_exclusive_clauses_are_rejected(brief):
@@ -167,9 +167,9 @@ def test_requested_optional_clause_replaces_default_clause(brief):
     british = dataclasses.replace(
         brief, jurisdictions=("uk",), tone=Tone.notice, clauses=("uk-trained-there",)
     )
-    used = set(compose_draft(british, NAMES, on=DAY).origins.values())
-    assert "uk-trained-there" in used
-    assert "uk-territory" not in used
+    clause_ids = set(compose_draft(british, NAMES, on=DAY).origins.values())
+    assert "uk-trained-there" in clause_ids
+    assert "uk-territory" not in clause_ids
 
 
 def test_clause_placeholder_missing_from_brief_is_rejected(brief):
@@ -214,15 +214,15 @@ def test_deadline_is_formatted_as_in_printed_letter(day):
 
 
 def test_markup_characters_in_facts_and_demands_are_kept_literally(brief):
-    typed = {"en": "It said *hello*^[1].", "ja": "*こんにちは*^[1]と出力されました。"}
-    fact = dataclasses.replace(brief.facts[0], text=typed, exhibits=())
-    demand = Demand(None, typed, None)
+    texts = {"en": "It said *hello*^[1].", "ja": "*こんにちは*^[1]と出力されました。"}
+    fact = dataclasses.replace(brief.facts[0], text=texts, exhibits=())
+    demand = Demand(None, texts, None)
     document = compose_draft(
         dataclasses.replace(brief, facts=(fact,), demands=(demand,)), NAMES, on=DAY
     ).document
-    for language, words in typed.items():
-        assert words in strip_markup(text_of(document, language, "facts"))
-        assert strip_markup(document.demands(language)[0].text) == words
+    for language, text in texts.items():
+        assert text in strip_markup(text_of(document, language, "facts"))
+        assert strip_markup(document.demands(language)[0].text) == text
 
 
 def test_demand_can_have_custom_text(brief, source):
@@ -252,8 +252,8 @@ def test_invalid_brief_error_names_file_and_location(source, old, new, where):
     assert old in source
     with pytest.raises(ValidationError) as caught:
         brief_from_toml(source.replace(old, new, 1).encode(), "my.toml")
-    places = [problem.where for problem in caught.value.problems]
-    assert any(where in place and place.startswith("my.toml") for place in places), places
+    locations = [problem.where for problem in caught.value.problems]
+    assert any(where in item and item.startswith("my.toml") for item in locations), locations
 
 
 def test_error_in_brief_list_item_has_line_of_that_item(source):
@@ -309,15 +309,15 @@ def test_brief_round_trips_through_toml(brief, full_brief):
 
 def test_brief_round_trips_through_wizard_forms(full_brief):
     members = (WizardMember({"ja": "髙橋映像株式会社"}, "髙橋映像株式会社", "animation"),)
-    plain = full_brief.as_json()
+    data = full_brief.as_json()
     context = WizardContext(
-        full_brief.title, plain["addressee"], tuple(plain["exhibits"]), members, load_builtin_clauses()
+        full_brief.title, data["addressee"], tuple(data["exhibits"]), members, load_builtin_clauses()
     )
     parts = {}
-    for step, part in split_brief(plain, context).items():
+    for step, part in split_brief(data, context).items():
         groups = build_questions(step, part, context, full_brief.languages, "en")
-        typed = {question.name: to_form_value(question) for group in groups for question in group.questions}
-        parts[step] = parse_step_answers(step, groups, typed)
+        values = {question.name: to_form_value(question) for group in groups for question in group.questions}
+        parts[step] = parse_step_answers(step, groups, values)
     rebuilt = brief_from_json(assemble_brief(parts, context))
     assert rebuilt == dataclasses.replace(full_brief, languages=("ja", "en")), (
         "the addressee's language comes first"

@@ -30,7 +30,7 @@ def compose_text(law, **changes):
     ("law", "remedy"), [("us", "§ 504(c)"), ("eu", "(section 97)"), ("uk", "account of profits")]
 )
 @pytest.mark.parametrize("tone", list(Tone))
-def test_only_a_request_does_not_allege_infringement_and_only_a_warning_names_remedies(law, remedy, tone):
+def test_notice_and_warning_allege_infringement_and_only_warning_names_remedies(law, remedy, tone):
     text = compose_text(law, tone=tone)
     assert ("you infringe" in text) == (tone is not Tone.request)
     assert (remedy in text) == (tone is Tone.warning)

@@ -82,19 +82,19 @@ def test_only_attached_annexes_are_cited(has_exhibits, has_schedule, cited):
 
 @pytest.mark.parametrize("tone", list(Tone))
 def test_culture_clause_is_in_every_tone_and_remedies_only_in_warning(tone):
-    used = set(compose(tone=tone).origins.values())
-    assert "any-finding-culture" in used
-    assert ("jp-remedies" in used) == (tone is Tone.warning)
+    clause_ids = set(compose(tone=tone).origins.values())
+    assert "any-finding-culture" in clause_ids
+    assert ("jp-remedies" in clause_ids) == (tone is Tone.warning)
 
 
 def test_custom_version_of_a_clause_replaces_the_milder_default_in_a_request():
-    own = [
+    library = [
         replace(clause, tones=frozenset(Tone), model_drafted=False, released_on=DAY)
         if clause.id == "any-summary"
         else clause
         for clause in load_builtin_clauses()
     ]
-    assert [id_ for id_ in compose(clauses=own).origins.values() if "summary" in id_] == ["any-summary"]
+    assert [id_ for id_ in compose(clauses=library).origins.values() if "summary" in id_] == ["any-summary"]
 
 
 def test_the_opt_out_notice_is_cited_only_if_the_brief_dates_it():

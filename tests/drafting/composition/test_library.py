@@ -137,14 +137,14 @@ def test_a_built_in_clause_loses_its_review_when_an_upgrade_changes_it(database,
 
 
 def test_custom_version_replaces_builtin_clause_once_released(database, staff, counsel):
-    before = get_current_clause("uk-output")
-    own = replace(before, text=before.text | {"en": "Output may infringe copyright."}, keep={})
-    add_version(staff, own, after=0)
-    assert get_current_clause("uk-output") == before
+    builtin = get_current_clause("uk-output")
+    custom = replace(builtin, text=builtin.text | {"en": "Output may infringe copyright."}, keep={})
+    add_version(staff, custom, after=0)
+    assert get_current_clause("uk-output") == builtin
     (entry,) = (item for item in db.read(library.list_clause_entries, staff) if item.clause.id == "uk-output")
-    assert entry.waiting.text == own.text
-    decide(library.release_clause, counsel, own)
-    assert get_current_clause("uk-output").text == own.text
+    assert entry.waiting.text == custom.text
+    decide(library.release_clause, counsel, custom)
+    assert get_current_clause("uk-output").text == custom.text
     history = db.read(library.get_clause_history, staff, clause_id="uk-output")
     assert [item.number for item in history.versions] == [1, 0]
 

@@ -184,8 +184,8 @@ def test_reply_is_visible_only_to_readers_of_parent_comment(scenario):
 
 
 def test_comment_follows_passage_through_reword_move_and_removal(scenario):
-    place, words = get_passage(scenario)
-    post_comment(scenario, get_signatory(scenario), place=place, quote=words[:12])
+    place, passage = get_passage(scenario)
+    post_comment(scenario, get_signatory(scenario), place=place, quote=passage[:12])
 
     def publish(change):
         return scenario.publish(
@@ -197,16 +197,16 @@ def test_comment_follows_passage_through_reword_move_and_removal(scenario):
 
     def thread(revision):
         (result,) = db.read(comments.list_threads, get_signatory(scenario), revision_id=revision.id)
-        assert (result.passage, result.quote, result.revision_number) == (words, words[:12], 1)
+        assert (result.passage, result.quote, result.revision_number) == (passage, passage[:12], 1)
         return result
 
     reworded = publish(TextChange(ChangeKind.reword, place, 0, 0, "Now, "))
     assert thread(reworded).place == place
     moved = publish(TextChange(ChangeKind.move, place, behind=("law", "p1")))
     assert thread(moved).place[0] == "law"
-    assert text_at(scenario, thread(moved).place) == "Now, " + words
-    gone = publish(TextChange(ChangeKind.remove, thread(moved).place))
-    assert thread(gone).place is None
+    assert text_at(scenario, thread(moved).place) == "Now, " + passage
+    removed = publish(TextChange(ChangeKind.remove, thread(moved).place))
+    assert thread(removed).place is None
     assert thread(reworded).place == place  # The older revision still has the passage.
     post_comment(scenario, get_signatory(scenario), "New.")
     assert len(db.read(comments.list_threads, get_signatory(scenario), revision_id=moved.id)) == 1
@@ -283,10 +283,10 @@ def test_flagged_comment_is_hidden_from_members_until_counsel_clears_it(scenario
         [text],
     )
     assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
-    (waiting,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
+    (hold,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
 
     def decide(clear):
-        db.run(holds.decide_hold, scenario.staff, hold_id=waiting.id, clear=clear, reason="It is a price.")
+        db.run(holds.decide_hold, scenario.staff, hold_id=hold.id, clear=clear, reason="It is a price.")
 
     decide(False)
     assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []

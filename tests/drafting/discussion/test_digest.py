@@ -23,6 +23,7 @@ def scenario(database):
 
 
 def after(scenario, minutes):
+    """Return the time *minutes* after the start of the scenario."""
     return get_signatory(scenario).at + timedelta(minutes=minutes)
 
 

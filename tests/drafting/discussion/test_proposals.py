@@ -40,8 +40,8 @@ def propose(scenario, *changes, act=None, **kw):
 
 
 def rewording(scenario, new="We ask for an answer.", language="en"):
-    place, words = get_passage(scenario, language)
-    return edits.make_rewording(place, words, new)
+    place, passage = get_passage(scenario, language)
+    return edits.make_rewording(place, passage, new)
 
 
 def get_working_text(scenario, language="en"):
@@ -78,13 +78,13 @@ def list_emailed_outcomes(scenario):
 
 
 def test_accepted_proposal_is_applied_to_working_copy(scenario):
-    place, words = get_passage(scenario)
+    place, text = get_passage(scenario)
     (proposal,) = propose(scenario, rewording(scenario))
     assert (rebuild_old_text(proposal.pieces), rebuild_new_text(proposal.pieces)) == (
-        words,
+        text,
         "We ask for an answer.",
     )
-    assert (proposal.place, proposal.passage, proposal.state) == (place, words, ProposalState.open)
+    assert (proposal.place, proposal.passage, proposal.state) == (place, text, ProposalState.open)
     db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
     assert edits.get_passage_source(get_working_text(scenario), place) == "We ask for an answer."
     (proposal,) = list_proposals(scenario, get_signatory(scenario))
@@ -96,30 +96,28 @@ def test_accepted_proposal_is_applied_to_working_copy(scenario):
 
 
 def test_proposal_is_applied_after_its_passage_has_shifted(scenario):
-    place, words = get_passage(scenario)
-    (proposal,) = propose(
-        scenario, TextChange(ChangeKind.reword, place, len(words), len(words), " Thank you.")
-    )
+    place, text = get_passage(scenario)
+    (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, len(text), len(text), " Thank you."))
     edit_working_copy(scenario, TextChange(ChangeKind.insert, (place[0], ""), text="A new first paragraph."))
     db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
     texts = [passage.text for section in get_working_text(scenario).sections for passage in section.blocks]
-    assert words + " Thank you." in texts
+    assert text + " Thank you." in texts
     assert "A new first paragraph." in texts
 
 
 def test_proposal_does_not_overwrite_passage_edited_meanwhile(scenario):
-    place, words = get_passage(scenario)
-    (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, 0, len(words), "Ours."))
+    place, text = get_passage(scenario)
+    (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, 0, len(text), "Ours."))
     edit_working_copy(
-        scenario, TextChange(ChangeKind.reword, place, 0, len(words), words.replace(" ", " so ", 1))
+        scenario, TextChange(ChangeKind.reword, place, 0, len(text), text.replace(" ", " so ", 1))
     )
     with pytest.raises(PassageChanged) as caught:
         db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
     error = caught.value
-    assert (error.then, error.now, error.wanted) == (words, words.replace(" ", " so ", 1), "Ours.")
+    assert (error.then, error.now, error.wanted) == (text, text.replace(" ", " so ", 1), "Ours.")
     with pytest.raises(PassageChanged):
         db.run(
-            proposals.adapt_proposal, scenario.staff, proposal_id=proposal.id, text="Mine.", instead_of=words
+            proposals.adapt_proposal, scenario.staff, proposal_id=proposal.id, text="Mine.", instead_of=text
         )
     assert list_proposals(scenario)[0].state is ProposalState.open
     db.run(
@@ -151,7 +149,7 @@ def test_declining_proposal_requires_reason_and_leaves_text_unchanged(scenario):
 
 @pytest.mark.both_databases
 def test_concurrent_accepts_apply_proposal_once(scenario):
-    place, words = get_passage(scenario)
+    place, text = get_passage(scenario)
     (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, 0, 0, "Please: "))
     outcomes, start = [], threading.Barrier(2)
 
@@ -169,15 +167,15 @@ def test_concurrent_accepts_apply_proposal_once(scenario):
     for thread in threads:
         thread.join()
     assert sorted(outcomes) == ["accepted", "refused"]
-    assert edits.get_passage_source(get_working_text(scenario), place) == "Please: " + words
+    assert edits.get_passage_source(get_working_text(scenario), place) == "Please: " + text
 
 
 def test_proposals_from_one_file_can_be_accepted_individually(scenario):
-    place, words = get_passage(scenario)
+    place, source = get_passage(scenario)
     other = get_passage(scenario, section=2)[0]
     changes = [
         TextChange(ChangeKind.reword, place, 0, 0, "First. "),
-        TextChange(ChangeKind.reword, place, len(words), len(words), " Last."),
+        TextChange(ChangeKind.reword, place, len(source), len(source), " Last."),
         TextChange(ChangeKind.insert, place, text="A paragraph more."),
         TextChange(ChangeKind.move, other, behind=place),
     ]
@@ -233,10 +231,10 @@ def test_only_author_can_withdraw_proposal(scenario):
 
 
 def test_empty_or_invalid_proposal_is_rejected(scenario):
-    place, words = get_passage(scenario)
+    place, text = get_passage(scenario)
     for change in (
         TextChange(ChangeKind.reword, place),
-        TextChange(ChangeKind.reword, place, 0, len(words), ""),
+        TextChange(ChangeKind.reword, place, 0, len(text), ""),
         TextChange(ChangeKind.insert, place, text="x" * 5_001),
         TextChange(ChangeKind.insert, place, text="\u202eturned"),
         TextChange(ChangeKind.insert, place, text="A clip 𠀀"),

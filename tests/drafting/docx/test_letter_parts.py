@@ -41,10 +41,10 @@ OUTLINE = [(getattr(entry, "kind", "heading"), entry.text) for entry in ENTRIES]
 
 def read_edits(data):
     """Return the kinds and texts of the English entries after all changes, and the reasons reported."""
-    reading = import_letter(data, LETTER)
-    entries = list_entries(apply_imported_changes(reading, "en", LETTER).sections)
+    result = import_letter(data, LETTER)
+    entries = list_entries(apply_imported_changes(result, "en", LETTER).sections)
     outline = [(getattr(entry, "kind", "heading"), entry.text) for entry in entries]
-    return outline, [str(item.why) for item in reading.unplaced]
+    return outline, [str(item.why) for item in result.unplaced]
 
 
 def test_exported_jpeg_is_encoded_again_if_a_comment_was_added_to_it():
@@ -67,7 +67,7 @@ def track_deletion(run):
     deletion.append(run)
 
 
-def test_export_has_the_head_above_the_subject_and_no_numbers_after_the_signature():
+def test_export_puts_legend_and_reference_above_the_subject_and_numbers_only_the_body():
     word = WordSimulator(EXPORT)
     assert word.texts()[:3] == ["Without prejudice", "Your ref: 12/345", "Berth levy"]
     numbered = [word.live(number.getparent().getparent()) for number in word.body.iter(qualify_name("numPr"))]
@@ -75,8 +75,8 @@ def test_export_has_the_head_above_the_subject_and_no_numbers_after_the_signatur
 
 
 def test_unchanged_export_has_no_proposals():
-    reading = import_letter(EXPORT, LETTER)
-    assert (reading.changes, reading.unplaced, reading.formatting) == ((), (), 0)
+    result = import_letter(EXPORT, LETTER)
+    assert (result.changes, result.unplaced, result.formatting) == ((), (), 0)
 
 
 def test_export_is_imported_as_the_same_letter():
@@ -89,7 +89,7 @@ def test_template_with_headings_in_capitals_proposes_nothing():
     assert read_edits(repack_docx(EXPORT, {"word/styles.xml": styles})) == (OUTLINE, [])
 
 
-def test_new_paragraphs_keep_their_place_among_the_parts():
+def test_added_paragraphs_are_imported_with_their_position_and_kind():
     word, paragraph, _ = open_at_chart()
     word.add("Without prejudice", "Confidential")
     word.enter("The levy would", 0)
@@ -127,7 +127,7 @@ def test_image_joined_to_the_paragraph_above_is_unchanged():
     assert read_edits(word.save()) == (OUTLINE, [])
 
 
-def test_new_description_is_proposed():
+def test_changed_image_description_is_proposed():
     word, _, run = open_at_chart()
     run.find(".//{*}docPr").set("descr", "Costs by berth")
     assert read_edits(word.save()) == ([*OUTLINE[:5], ("image", "Costs by berth"), *OUTLINE[6:]], [])
@@ -145,7 +145,7 @@ def test_replaced_image_file_is_reported():
     [lambda run: run.find(".//{*}xfrm").set("rot", "5400000"), lambda run: run.addnext(deepcopy(run))],
     ids=["rotated", "added"],
 )
-def test_other_change_to_an_image_is_reported(edit):
+def test_rotated_or_added_image_is_reported(edit):
     word, _, run = open_at_chart()
     edit(run)
     assert read_edits(word.save()) == (OUTLINE, [IMAGE_ERROR])

@@ -158,11 +158,11 @@ def test_word_edits_are_imported_as_passage_changes(name):
     word = WordSimulator(FILE)
     for method, *values in edits:
         getattr(word, method)(*values)
-    reading = import_letter(word.save())
-    assert describe_changes(reading) == expected
-    assert list_all_displayed_lines(reading) == list_accepted_lines(word)
-    assert reading.unplaced == ()
-    assert all(imported.by.tracked is ("not tracked" not in name) for imported in reading.changes)
+    result = import_letter(word.save())
+    assert describe_changes(result) == expected
+    assert list_all_displayed_lines(result) == list_accepted_lines(word)
+    assert result.unplaced == ()
+    assert all(imported.by.tracked is ("not tracked" not in name) for imported in result.changes)
 
 
 FROM_LIBREOFFICE = {
@@ -199,11 +199,11 @@ FROM_LIBREOFFICE = {
 @pytest.mark.parametrize("name", FROM_LIBREOFFICE)
 def test_edits_saved_by_libreoffice_are_imported(name):
     data = (FIXTURE_DIR / f"{name}.docx").read_bytes()
-    reading = import_letter(data)
-    assert describe_changes(reading) == FROM_LIBREOFFICE[name]
-    assert list_all_displayed_lines(reading) == list_accepted_lines(WordSimulator(data))
-    assert (reading.unplaced, reading.missing) == ((), ())
-    assert {imported.by.author for imported in reading.changes} <= {AOI, REN}
+    result = import_letter(data)
+    assert describe_changes(result) == FROM_LIBREOFFICE[name]
+    assert list_all_displayed_lines(result) == list_accepted_lines(WordSimulator(data))
+    assert (result.unplaced, result.missing) == ((), ())
+    assert {imported.by.author for imported in result.changes} <= {AOI, REN}
     assert reader.get_source_digest(package.open_docx(data)) == LETTER.digest
 
 
@@ -235,13 +235,13 @@ def test_tracked_change_in_native_word_markup_is_imported():
     word = WordSimulator(FILE)
     old = word.find("They state this")
     word.body.replace(old, etree.fromstring(NATIVE_WORD_PARAGRAPH, etree.XMLParser(remove_blank_text=True)))
-    reading = import_letter(word.save())
-    (imported,) = reading.changes
+    result = import_letter(word.save())
+    (imported,) = result.changes
     assert (imported.change.place, imported.change.text) == (("facts", "p3"), "the above")
     assert LETTER.sections["en"][0].blocks[2].text[imported.change.start : imported.change.end] == "this"
     # Word writes local time in w:date as if it were UTC, so w16du:dateUtc takes precedence.
     assert imported.by == ChangeAuthor(REN, datetime(2026, 11, 25, 10, 15, tzinfo=UTC))
-    assert reading.formatting == 2
+    assert result.formatting == 2
 
 
 def test_word_comments_are_imported_with_passage_and_quote():
@@ -252,17 +252,17 @@ def test_word_comments_are_imported_with_passage_and_quote():
     word.type("They state this", 0, "In short: ", AOI)
     word.remark("In short", "Is it?")
     word.remark("Upload edited Word file", "Where is that?")
-    reading = import_letter(word.save())
+    result = import_letter(word.save())
     assert [
         (comment.language, comment.place, comment.quoted, comment.text, comment.by.author)
-        for comment in reading.comments
+        for comment in result.comments
     ] == [
         ("en", ("facts", "p1"), "three clips", "Which ones?", REN),
         ("ja", ("demands", "d2"), "担当者", "役職も。", AOI),
         ("en", ("facts", "p1"), "each of them", "Really?", REN),
         ("en", ("facts", "p3"), "", "Is it?", REN),
     ]
-    assert [comment.text for comment in reading.unplaced] == ["Where is that?"]
+    assert [comment.text for comment in result.unplaced] == ["Where is that?"]
 
 
 def test_edits_that_match_no_passage_are_listed_as_unplaced():
@@ -275,16 +275,16 @@ def test_edits_that_match_no_passage_are_listed_as_unplaced():
         qualify_name("val"), "Heading1"
     )
     word.type("以上は、", 0, "𠀀")
-    reading = import_letter(word.save())
-    assert sorted((item.text, item.by.author) for item in reading.unplaced) == [
+    result = import_letter(word.save())
+    assert sorted((item.text, item.by.author) for item in result.unplaced) == [
         ("A line above the letter.", AOI),
         ("Another heading", AOI),
         ("To stop training on their works. [by soon]", AOI),
         ("What has been observed", AOI),
         ("𠀀", AOI),
     ]
-    assert reading.changes == ()
-    assert all(str(item.why) for item in reading.unplaced)
+    assert result.changes == ()
+    assert all(str(item.why) for item in result.unplaced)
 
 
 def test_import_tolerates_damaged_or_missing_bookmarks():
@@ -306,9 +306,9 @@ def test_language_cut_from_file_is_reported_missing_not_deleted():
     word.replace("三つ", "四つ")
     for element in list(word.body)[: next(n for n, p in enumerate(word.body) if "要望書" in word.live(p))]:
         word.body.remove(element)
-    reading = import_letter(word.save())
-    assert reading.missing == ("en",)
-    assert describe_changes(reading) == ["ja reword facts/p1 [四つ]"]
+    result = import_letter(word.save())
+    assert result.missing == ("en",)
+    assert describe_changes(result) == ["ja reword facts/p1 [四つ]"]
 
 
 def test_word_file_of_different_letter_is_rejected():
@@ -342,21 +342,21 @@ EDIT = st.tuples(
 
 def apply_edit(word, edit):
     """Apply *edit* if its target paragraph still exists."""
-    method, where, at, length, text, author = edit
+    method, anchor, offset, length, text, author = edit
     paragraph = next(
-        (element for element in word.body.iter(qualify_name("p")) if where in word.live(element)), None
+        (element for element in word.body.iter(qualify_name("p")) if anchor in word.live(element)), None
     )
     if paragraph is None or word._joined(paragraph):
         return
     end = len(word.live(paragraph))
-    at = min(at, end)
+    offset = min(offset, end)
     if method == "type":
-        word.type(paragraph, at, text, author)
-    elif method == "delete" and at < end:
-        word.delete(paragraph, at, min(end, at + length), author)
+        word.type(paragraph, offset, text, author)
+    elif method == "delete" and offset < end:
+        word.delete(paragraph, offset, min(end, offset + length), author)
     elif method == "enter":
-        word.enter(paragraph, at, author)
-    elif method == "join" and where in {"three clips", "Nobody asked", "三つの", "許諾を"}:
+        word.enter(paragraph, offset, author)
+    elif method == "join" and anchor in {"three clips", "Nobody asked", "三つの", "許諾を"}:
         word.join(paragraph, author)
     elif method == "add":
         word.add(paragraph, "A" + text, author)
@@ -370,11 +370,11 @@ def test_applying_imported_changes_gives_text_that_word_shows(edits):
     word = WordSimulator(FILE)
     for edit in edits:
         apply_edit(word, edit)
-    reading = import_letter(word.save())
-    if not reading.unplaced:  # Unsupported content is reported instead.
-        assert list_all_displayed_lines(reading) == list_accepted_lines(word)
+    result = import_letter(word.save())
+    if not result.unplaced:  # Unsupported content is reported instead.
+        assert list_all_displayed_lines(result) == list_accepted_lines(word)
     for language in LETTER.languages:
-        apply_imported_changes(reading, language)  # The changes must never conflict.
+        apply_imported_changes(result, language)  # The changes must never conflict.
 
 
 # --- Malicious files ------------------------------------------------------------------------------
@@ -424,9 +424,9 @@ def with_overlapping_comments():
     """Return a file with 1,000 comments, each spanning 100,000 characters."""
     comments = "".join(f'<w:comment w:id="{n}"/>' for n in range(1_000))
     range_starts = "".join(f'<w:commentRangeStart w:id="{n}"/>' for n in range(1_000))
-    words = f"<w:body><w:p>{range_starts}<w:r><w:t>{'x' * 100_000}</w:t></w:r></w:p>"
+    body_start = f"<w:body><w:p>{range_starts}<w:r><w:t>{'x' * 100_000}</w:t></w:r></w:p>"
     part = f'<w:comments xmlns:w="{W}">{comments}</w:comments>'
-    return with_parts({"comments": (1, part)}, BODY.replace("<w:body>", words))
+    return with_parts({"comments": (1, part)}, BODY.replace("<w:body>", body_start))
 
 
 HOSTILE = {
@@ -480,11 +480,11 @@ def test_import_strips_invisible_characters_and_lists_overlong_text():
     word = WordSimulator(FILE)
     word.type("They state this", 0, "\u202eevil\u200b <img src=/etc/passwd> ")
     word.add("以上は、", "あ" * 10_000)
-    reading = import_letter(word.save())
-    assert describe_changes(reading) == ["en reword facts/p3 [evil <img src=/etc/passwd> ]"]
-    assert reading.hidden == 2
-    (long,) = reading.unplaced
-    assert (len(long.text), "5,000 characters or fewer" in str(long.why)) == (10_000, True)
+    result = import_letter(word.save())
+    assert describe_changes(result) == ["en reword facts/p3 [evil <img src=/etc/passwd> ]"]
+    assert result.hidden == 2
+    (overlong,) = result.unplaced
+    assert (len(overlong.text), "5,000 characters or fewer" in str(overlong.why)) == (10_000, True)
 
 
 @pytest.mark.hostile
@@ -501,9 +501,9 @@ def test_text_boxes_and_images_are_reported_as_removed():
     next(box.iter(qualify_name("t"))).text = "In a box"
     word.find("They state").append(make_element("r", make_element("pict", make_element("txbxContent", box))))
     word.find("To name").append(make_element("r", make_element("drawing")))
-    reading = import_letter(word.save())
-    assert reading.changes == ()
-    assert sorted((item.text, str(item.why)) for item in reading.unplaced) == [
+    result = import_letter(word.save())
+    assert result.changes == ()
+    assert sorted((item.text, str(item.why)) for item in result.unplaced) == [
         ("", "Images and drawings were removed."),
         ("In a box", "Text boxes were removed."),
     ]
@@ -515,8 +515,8 @@ def test_changed_return_instructions_are_ignored_on_import():
     guide = word.find("Upload edited Word file")
     word.delete(guide, 0, len(word.live(guide)), None)
     word.type(guide, 0, "Send this to the secretariat.", None)
-    reading = import_letter(word.save())
-    assert (reading.changes, reading.unplaced) == ((), ())
+    result = import_letter(word.save())
+    assert (result.changes, result.unplaced) == ((), ())
 
 
 def test_retyping_same_text_produces_no_change():
@@ -530,6 +530,6 @@ def test_word_comment_is_sanitized_and_limited_in_length():
     word = WordSimulator(FILE)
     word.remark("three clips", "\u202eWhich\u00ad ones?")
     word.remark("They state", "x" * (MAX_COMMENT_LENGTH + 1))
-    reading = import_letter(word.save())
-    assert [item.text for item in reading.comments] == ["Which ones?"]
-    assert [len(item.text) for item in reading.unplaced] == [MAX_COMMENT_LENGTH + 1]
+    result = import_letter(word.save())
+    assert [item.text for item in result.comments] == ["Which ones?"]
+    assert [len(item.text) for item in result.unplaced] == [MAX_COMMENT_LENGTH + 1]

@@ -50,12 +50,12 @@ def read(data):
 
 def accept_all(data):
     """Return the source with all changes accepted, and their number."""
-    reading = read(data)
-    assert reading.unplaced == ()
+    result = read(data)
+    assert result.unplaced == ()
     text = apply_changes(
-        ParsedText("Fees", DOCUMENT.sections["en"]), [item.change for item in reading.changes]
+        ParsedText("Fees", DOCUMENT.sections["en"]), [item.change for item in result.changes]
     )
-    return remove_ids(text_to_source(text, "en")), len(reading.changes)
+    return remove_ids(text_to_source(text, "en")), len(result.changes)
 
 
 def get_rows(word):
@@ -76,8 +76,8 @@ def test_struck_words_and_their_replacement_are_one_change(word):
 
 def test_new_items_keep_their_level_and_renumber_the_list(word):
     word.add("Exempt ferries", "Exempt tugs.")
-    for behind, text in (("Exempt tugs", "small ones"), ("small ones", "old ones")):
-        word.add(behind, text)
+    for previous, text in (("Exempt tugs", "small ones"), ("small ones", "old ones")):
+        word.add(previous, text)
         next(word.find(text).iter(qualify_name("ilvl"))).set(qualify_name("val"), "1")
     added = "2. Exempt tugs.\n    (a) small ones\n    (b) old ones\n3. Publish"
     assert accept_all(word.save()) == (SOURCE.replace("2. Publish", added), 3)
@@ -105,8 +105,8 @@ def test_table_added_in_word_is_one_change(word):
 def test_table_column_added_in_word_is_reported_as_unplaced(word):
     for row in get_rows(word):
         row.append(deepcopy(make_row("Extra")[0]))
-    reading = read(word.save())
-    assert (reading.changes, [item.text for item in reading.unplaced]) == ((), ["Extra"] * 3)
+    result = read(word.save())
+    assert (result.changes, [item.text for item in result.unplaced]) == ((), ["Extra"] * 3)
 
 
 def test_changed_link_url_is_imported_as_change(word):
@@ -128,7 +128,7 @@ def test_salutation_added_in_word_is_imported(word):
         (" [by 2027-02-12]", " Now."),
     ],
 )
-def test_an_edit_that_reaches_into_the_deadline_is_one_whole_change(word, old, new):
+def test_edit_that_overlaps_the_deadline_is_imported_as_one_change(word, old, new):
     word.replace(old, new)
     assert accept_all(word.save()) == (SOURCE.replace(old, new), 1)
 

@@ -115,9 +115,9 @@ def test_word_export_identifies_revision_and_enables_track_changes():
     properties = read_part(export_letter(), "docProps/custom.xml").decode()
     assert LETTER.digest in properties
     assert "trackRevisions" in read_part(export_letter(), "word/settings.xml").decode()
-    for number, words in ((1, "Revision 3"), (2, "第3版")):
+    for number, label in ((1, "Revision 3"), (2, "第3版")):
         header = read_part(export_letter(), f"word/header{number}.xml").decode()
-        assert words in header
+        assert label in header
         assert "NUMPAGES" in header
 
 
@@ -136,14 +136,14 @@ SPAN = st.one_of(
 @given(SOURCES)
 def test_every_character_maps_to_its_source_offsets(source):
     chars = map_source_chars(source)
-    read = "".join(NOTE_MARK if run.note else run.text for run in parse_inline(source))
-    assert "".join(char.text for char in chars) == read
+    plain_text = "".join(NOTE_MARK if run.note else run.text for run in parse_inline(source))
+    assert "".join(char.text for char in chars) == plain_text
     end = 0
     for char in chars:
         assert end <= char.start < char.end
         end = char.end
-        taken = source[char.start : char.end]
-        assert taken in {char.text, f"\\{char.text}"} or (taken.startswith("^[") and taken.endswith("]"))
+        span = source[char.start : char.end]
+        assert span in {char.text, f"\\{char.text}"} or (span.startswith("^[") and span.endswith("]"))
         for inner in char.note or ():
             assert source[inner.start : inner.end] in {inner.text, f"\\{inner.text}"}
 
@@ -156,5 +156,5 @@ def test_unedited_export_of_any_paragraph_imports_without_changes(spans):
     block = Block("d1", BlockKind.demand, source, 1, date(2026, 12, 18))
     section = replace(LETTER.sections["en"][0], blocks=(block,))
     document = replace(LETTER, languages=("en",), subject={"en": "Request"}, sections={"en": (section,)})
-    reading = import_letter(export_letter(document), document)
-    assert (reading.changes, reading.unplaced) == ((), ())
+    result = import_letter(export_letter(document), document)
+    assert (result.changes, result.unplaced) == ((), ())

@@ -26,10 +26,10 @@ def make_element(name, /, *inside, **attributes):
 
 
 def make_run(text, properties=None, name="t"):
-    words = make_element(name)
-    words.text = text
-    words.set(SPACE, "preserve")
-    return make_element("r", *([] if properties is None else [deepcopy(properties)]), words, rsidR="00A1B2C3")
+    node = make_element(name)
+    node.text = text
+    node.set(SPACE, "preserve")
+    return make_element("r", *([] if properties is None else [deepcopy(properties)]), node, rsidR="00A1B2C3")
 
 
 def repack_docx(data, changed):
@@ -67,18 +67,20 @@ class WordSimulator:
         return "".join(self._length_text(child) for child in paragraph)
 
     @staticmethod
-    def _length_text(one):
-        if one.tag not in map(qualify_name, LIVE):
+    def _length_text(element):
+        """Return the text of a paragraph's child with all changes accepted."""
+        if element.tag not in map(qualify_name, LIVE):
             return ""
-        gone = {
+        deleted = {
             id(t)
-            for d in one.iter(qualify_name("del"))
+            for d in element.iter(qualify_name("del"))
             for t in d.iter(qualify_name("t"), qualify_name("delText"))
         }
-        return "".join(t.text or "" for t in one.iter(qualify_name("t")) if id(t) not in gone)
+        return "".join(t.text or "" for t in element.iter(qualify_name("t")) if id(t) not in deleted)
 
     @staticmethod
     def _joined(paragraph):
+        """Return whether the paragraph mark is deleted or moved, which joins the next paragraph to it."""
         mark = paragraph.find(f"{qualify_name('pPr')}/{qualify_name('rPr')}")
         return mark is not None and any(
             child.tag in {qualify_name("del"), qualify_name("moveFrom")} for child in mark
@@ -86,16 +88,16 @@ class WordSimulator:
 
     def texts(self):
         """Return the paragraphs with all changes accepted, except empty ones and the return instructions."""
-        paragraphs, open_ = [], ""
+        paragraphs, pending = [], ""
         for paragraph in self.body.iter(qualify_name("p")):
             style = paragraph.find(f"{qualify_name('pPr')}/{qualify_name('pStyle')}")
             if style is not None and style.get(qualify_name("val")) == "Guide":
                 continue
-            open_ += self.live(paragraph)
+            pending += self.live(paragraph)
             if not self._joined(paragraph):
-                paragraphs.append(open_.strip())
-                open_ = ""
-        return [text for text in (*paragraphs, open_.strip()) if text]
+                paragraphs.append(pending.strip())
+                pending = ""
+        return [text for text in (*paragraphs, pending.strip()) if text]
 
     def find(self, text):
         """Return the first paragraph element that contains *text*."""
@@ -106,34 +108,35 @@ class WordSimulator:
     # --- Editing ---
 
     def _by(self, name, who, *inside):
+        """Return a tracked-change element of type *name* with the author *who*."""
         self._id += 1
         return make_element(name, *inside, id=str(self._id), author=who, date=AT)
 
     def _cut(self, paragraph, at):
         """Return the index of the child that starts at character *at*, splitting a run if necessary."""
-        seen = 0
-        for place, child in enumerate(paragraph):
+        offset = 0
+        for index, child in enumerate(paragraph):
             text = self._length_text(child)
             if not text:
                 continue
-            if at <= seen:
-                return place
-            if at < seen + len(text):
+            if at <= offset:
+                return index
+            if at < offset + len(text):
                 tail = deepcopy(child)
                 (head_text,) = child.iter(qualify_name("t"))
                 (tail_text,) = tail.iter(qualify_name("t"))
-                head_text.text, tail_text.text = text[: at - seen], text[at - seen :]
-                paragraph.insert(place + 1, tail)
-                return place + 1
-            seen += len(text)
-            last = place
-        return last + 1 if seen else len(paragraph)
+                head_text.text, tail_text.text = text[: at - offset], text[at - offset :]
+                paragraph.insert(index + 1, tail)
+                return index + 1
+            offset += len(text)
+            last = index
+        return last + 1 if offset else len(paragraph)
 
     def type(self, where, at, text, who="Aoi Minato", *, bold=False):
         paragraph = self.find(where) if isinstance(where, str) else where
-        place = self._cut(paragraph, at)
+        index = self._cut(paragraph, at)
         new = make_run(text, make_element("rPr", make_element("b")) if bold else None)
-        paragraph.insert(place, new if who is None else self._by("ins", who, new))
+        paragraph.insert(index, new if who is None else self._by("ins", who, new))
 
     def emphasise(self, where, at, text):
         """Type *text* in bold."""
@@ -143,14 +146,14 @@ class WordSimulator:
         paragraph = self.find(where) if isinstance(where, str) else where
         self._cut(paragraph, end)
         first = self._cut(paragraph, start)
-        left = end - start
+        remaining = end - start
         for child in list(paragraph)[first:]:
             text = self._length_text(child)
-            if left <= 0:
+            if remaining <= 0:
                 break
             if not text and child.find(qualify_name("footnoteReference")) is None:
                 continue
-            left -= len(text)
+            remaining -= len(text)
             if who is None or (child.tag != qualify_name("r") and child.get(qualify_name("author")) == who):
                 paragraph.remove(child)
             elif child.tag == qualify_name("r"):
@@ -160,11 +163,12 @@ class WordSimulator:
                 child.replace(inner, self._by("del", who, self._dead(inner)))
 
     @staticmethod
-    def _dead(one):
-        dead = deepcopy(one)
-        for words in dead.iter(qualify_name("t")):
-            words.tag = qualify_name("delText")
-        return dead
+    def _dead(run):
+        """Return a copy of *run* with its text marked as deleted."""
+        copy = deepcopy(run)
+        for node in copy.iter(qualify_name("t")):
+            node.tag = qualify_name("delText")
+        return copy
 
     def replace(self, old, new, who="Aoi Minato"):
         """Replace the first *old* in the letter."""
@@ -174,6 +178,7 @@ class WordSimulator:
         self.delete(paragraph, at, at + len(old), who)
 
     def _mark(self, paragraph, name, who):
+        """Record a tracked change of type *name* on the paragraph mark."""
         properties = paragraph.find(qualify_name("pPr"))
         if properties is None:
             properties = make_element("pPr")
@@ -188,14 +193,14 @@ class WordSimulator:
     def enter(self, where, at, who="Aoi Minato"):
         """Split the paragraph, as pressing Enter does. Return the new element, which is the first half."""
         paragraph = self.find(where) if isinstance(where, str) else where
-        place = self._cut(paragraph, at)
+        index = self._cut(paragraph, at)
         properties = paragraph.find(qualify_name("pPr"))
         new = make_element("p")
         if properties is not None:
             new.append(deepcopy(properties))
             for child in (*new[0].findall(qualify_name("sectPr")), *new[0].findall(qualify_name("rPr"))):
                 new[0].remove(child)
-        for child in list(paragraph)[:place]:
+        for child in list(paragraph)[:index]:
             if child is not properties:
                 new.append(child)
         paragraph.addprevious(new)
@@ -250,11 +255,11 @@ class WordSimulator:
             paragraph.replace(child, self._by("moveFrom", who, deepcopy(child)))
         self._mark(paragraph, "moveFrom", who)
         self._id += 2
-        for around, name in ((paragraph, "moveFrom"), (copy, "moveTo")):
-            around.insert(
+        for parent, name in ((paragraph, "moveFrom"), (copy, "moveTo")):
+            parent.insert(
                 1, make_element(f"{name}RangeStart", id=str(self._id), name="move1", author=who, date=AT)
             )
-            around.append(make_element(f"{name}RangeEnd", id=str(self._id)))
+            parent.append(make_element(f"{name}RangeEnd", id=str(self._id)))
         target.addnext(copy)
 
     def remark(self, about, text, who="Ren Aoki"):

@@ -76,20 +76,20 @@ def make_file(body, image=None):
 
 def read_body(body, image=None):
     """Return the text of each entry, the losses other than the header, and the images."""
-    read = read_docx(open_docx(make_file(body, image)))
-    losses = [(loss.value, text) for loss, text in read.losses if loss != "header"]
+    result = read_docx(open_docx(make_file(body, image)))
+    losses = [(loss.value, text) for loss, text in result.losses if loss != "header"]
     return (
-        [entry.text for entry in read.entries],
+        [entry.text for entry in result.entries],
         losses,
-        [Image.open(io.BytesIO(data)) for data in read.images.values()],
+        [Image.open(io.BytesIO(data)) for data in result.images.values()],
     )
 
 
 def import_body(body):
     imported = import_file(make_file(body), "letter.docx")
-    lost = {notice.loss.value: notice.examples for notice in imported.notices}
-    assert "Harbour fees" in lost.pop("header")[0]
-    return to_source(imported).removeprefix("# \n"), lost
+    losses = {notice.loss.value: notice.examples for notice in imported.notices}
+    assert "Harbour fees" in losses.pop("header")[0]
+    return to_source(imported).removeprefix("# \n"), losses
 
 
 def test_imported_list_numbers_match_word_numbering():

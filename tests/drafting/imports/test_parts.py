@@ -23,6 +23,7 @@ BODY_JA = "新しい穀物関税の導入を延期されるよう要望いたし
 
 
 def split(*blocks, parts=None):
+    """Import *blocks* as one Markdown letter. *parts* overrides the detected part of each block."""
     return import_text(
         "\n\n".join(re.sub(r"\n(?![|-])", "  \n", block) for block in blocks), markdown=True, parts=parts
     )
@@ -139,14 +140,14 @@ def test_signatory_list_may_be_longer_than_the_highest_list_number():
     assert imported.signatories == ("Oat Mills Ltd", "Rye Mills Ltd")
 
 
-def test_image_after_the_closing_is_a_typed_signature():
+def test_image_after_the_closing_is_assigned_to_the_signature():
     text = [Block("", BlockKind.paragraph, line) for line in (BODY, "Sincerely,")]
-    found = find_letter_parts([*text, Block("", BlockKind.image, "The chair signed here.")])
-    assert get_parts(found) == "body closing signature"
-    assert [entry.text for entry in found.entries] == [BODY, "Sincerely,"]
+    result = find_letter_parts([*text, Block("", BlockKind.image, "The chair signed here.")])
+    assert get_parts(result) == "body closing signature"
+    assert [entry.text for entry in result.entries] == [BODY, "Sincerely,"]
 
 
-def test_overlong_subtitle_stays_in_the_head():
+def test_overlong_subtitle_is_assigned_to_the_reference():
     imported = split(
         "# Grain tariff", "Defer it " + "and then defer it again " * 8, "9 May 2027", "Dear Sirs,", BODY
     )
@@ -249,9 +250,9 @@ def test_every_source_line_is_accounted_for_exactly_once(letter, data):
     for imported in (guessed, split(*blocks, parts=overrides)):
         assert [line for a in imported.assignments for line in list_lines(a.text)] == lines
         (text,) = imported.texts.values()
-        kept = [text.subject, *(to_plain_text(entry.text) for entry in list_entries(text.sections))]
+        retained = [text.subject, *(to_plain_text(entry.text) for entry in list_entries(text.sections))]
         removed = [a.text for a in imported.assignments if a.part in REPLACED_PARTS]
-        everything = "\n".join([*kept, *removed, *imported.recipient_lines, *imported.copies])
+        everything = "\n".join([*retained, *removed, *imported.recipient_lines, *imported.copies])
         for line in lines:
             content = line.removeprefix("cc: ").removeprefix("写し：")
             assert everything.count(content) == 1 or line == "Copies to:"
@@ -260,10 +261,10 @@ def test_every_source_line_is_accounted_for_exactly_once(letter, data):
 @given(letters())
 def test_parts_are_recognized_in_any_combination(letter):
     imported = split(*(block for _, block in letter))
-    found = [(line, a.part) for a in imported.assignments for line in list_lines(a.text)]
+    assigned = [(line, a.part) for a in imported.assignments for line in list_lines(a.text)]
     has_closing = any(part is Part.closing for part, _ in letter)
     for (line, part), expected in zip(
-        found, (p for p, block in letter for _ in list_lines(block)), strict=True
+        assigned, (p for p, block in letter for _ in list_lines(block)), strict=True
     ):
         # Nothing shows where a letter without a closing ends, so an ordinary heading may continue it.
         assert part is expected or (line == "Method" and not has_closing)

@@ -68,6 +68,7 @@ def map_blocks(change, *languages):
 
 
 def without(section, *blocks):
+    """Return the input without the given *blocks* of *section*, or without the whole section."""
     return map_blocks(lambda s, b: None if s == section and (not blocks or b.id in blocks) else b)
 
 
@@ -125,6 +126,7 @@ def with_unverified_clause(clause_id):
 
 
 def brief(**change):
+    """Return the input with these fields of its brief changed."""
     return replace(GOOD, brief=replace(GOOD.brief, **change))
 
 
@@ -258,13 +260,13 @@ def test_competition_check_severity_follows_counsel_decision():
     assert get_severities(cleared=frozenset(texts)) == {Severity.good}
 
 
-def test_a_letter_on_another_subject_gets_only_the_general_checks():
+def test_letter_without_a_brief_gets_only_the_general_checks():
     items = run_readiness_checks(replace(without("demands"), brief=None))
     assert {item.code for item in items} == GENERAL_CHECKS
     assert {item.standing for item in items} == {Severity.good}
 
 
-def test_statement_has_no_recipient_whose_working_days_matter():
+def test_weekend_deadline_is_not_flagged_for_a_statement():
     statement = replace(with_deadline(date(2026, 12, 20)), has_recipient=False)
     assert {item.standing for item in run_readiness_checks(statement)} == {Severity.good}
 

@@ -66,9 +66,11 @@ class LibreOfficeEditor:
         return self.doc.findFirst(search)
 
     def put(self, words, new):
+        """Replace the first occurrence of *words* with *new*."""
         self.find(words).String = new
 
     def behind(self, words):
+        """Return a cursor just after the first occurrence of *words*."""
         return self.doc.Text.createTextCursorByRange(self.find(words).End)
 
     def split(self, words):
@@ -101,6 +103,7 @@ class LibreOfficeEditor:
         )
 
     def remark(self, words, text):
+        """Add a comment on the first occurrence of *words*."""
         note = self.doc.createInstance("com.sun.star.text.textfield.Annotation")
         note.Author, note.Content = "Ren Aoki", text
         self.doc.Text.insertTextContent(self.find(words), note, True)
