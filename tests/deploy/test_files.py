@@ -142,11 +142,9 @@ def test_git_ignores_the_secrets():
 
 def test_setting_names_match_the_variables_that_the_code_reads():
     source = "".join(path.read_text("utf-8") for path in (ROOT / "portal" / "config").glob("*.py"))
-    names = set(re.findall(r'"(RENSHO_[A-Z0-9_]*[A-Z0-9])"', source))
-    names |= {
-        f"{name}_FILE" for name in re.findall(r'read_(?:secret|authority_urls)\(env, "(\w+)"\)', source)
-    }
-    assert names == SETTING_NAMES
+    used = set(re.findall(r'"(RENSHO_[A-Z0-9_]*[A-Z0-9])"', source))
+    used |= {f"{name}_FILE" for name in re.findall(r'read_(?:secret|authority_urls)\(env, "(\w+)"\)', source)}
+    assert used == SETTING_NAMES
 
 
 def test_only_unknown_settings_get_a_warning():
