@@ -161,7 +161,7 @@ def test_jpeg_evidence_keeps_jpg_or_jpeg_extension():
     assert sanitize_evidence_name("scan.JPG", "image/jpeg") == "scan.JPG"
 
 
-# --- claim states ------ ----------------------------------------------------------------------------
+# --- claim states -----------------------------------------------------------------------------------
 
 
 def test_authority_transitions_cover_all_states_and_closed_states_are_final():

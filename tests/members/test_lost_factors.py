@@ -43,7 +43,7 @@ def test_factor_reset_ends_sessions_and_allows_password_sign_in(signatory):
     assert not has_second_factor(signatory)
     assert db.read(lambda s, a: identity.load_session(s, token, a.at), act) is None
     grant = identity.sign_in(make_actor(at=act.at), email=signatory.email, password=PASSWORD)
-    assert isinstance(grant, identity.SessionGrant)  # no second step; the pages lead to the set-up
+    assert isinstance(grant, identity.SessionGrant)  # No second factor is requested.
     with pytest.raises(Conflict, match="has not set up two-step verification"):
         db.run(members.reset_person_factors, act, person_id=signatory.id)
 
@@ -58,8 +58,8 @@ def test_only_administrator_can_reset_second_factors(signatory, role):
 def test_factor_reset_requires_another_user_and_step_up_for_that_user(signatory):
     with pytest.raises(Forbidden):
         db.run(members.reset_person_factors, administrator(signatory.id), person_id=signatory.id)
-    other = StepUpProof(Permission.person_manage, step_up_binding("somebody else"), datetime.now(UTC))
-    for proof in (None, other):
+    wrong_proof = StepUpProof(Permission.person_manage, step_up_binding("somebody else"), datetime.now(UTC))
+    for proof in (None, wrong_proof):
         with pytest.raises(StepUpRequiredError):
             db.run(
                 members.reset_person_factors,

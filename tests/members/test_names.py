@@ -58,7 +58,7 @@ def test_fold_kana_normalizes_script_voicing_size_and_long_vowels(text, folded):
         ("びょういん", "びよういん"),  # small before large
         ("さとう", "サトエ"),  # hiragana and katakana mix
         ("ホサ", "カブシキガイシャ ホシ", "ホス"),
-        ("カブシキガイシャアサ", "イヌ"),  # the legal form is no part of the name
+        ("カブシキガイシャアサ", "イヌ"),  # the legal form is not part of the name
         ("ヤマ", "ワ", "ヲ", "ン"),
     ],
 )
@@ -75,7 +75,7 @@ def test_gojuon_order_puts_members_without_reading_last_alphabetically():
     ordered = sort_members([kanji, *latin, korean, kana, in_kana], "gojuon")
     assert ordered[:2] == (in_kana, kana)
     assert [member.names["en"] for member in ordered[2:5]] == ["ebb", "Écluse", "Zebra"]
-    assert [next(iter(member.names)) for member in ordered[5:]] == ["ko", "ja"]  # alphabets before characters
+    assert [next(iter(member.names)) for member in ordered[5:]] == ["ko", "ja"]  # Hangul sorts before kanji.
 
 
 def test_alphabetical_order_ignores_case_accents_and_punctuation():
@@ -118,10 +118,10 @@ def test_alphabetical_puts_other_scripts_after_latin():
 def test_category_and_associations_first_orders_sort_groups_by_reading():
     music = FakeMember("ア", {"ja": "亜"}, category="music")
     film = FakeMember("ン", {"ja": "ん"}, category="film")
-    other = FakeMember("イ", {"ja": "伊"}, category="film", kind="association")
-    assert sort_members([music, film, other], "category") == (other, film, music)
-    assert sort_members([music, film, other], "category", categories=["music"]) == (music, other, film)
-    assert sort_members([music, film, other], "associations_first") == (other, music, film)
+    guild = FakeMember("イ", {"ja": "伊"}, category="film", kind="association")
+    assert sort_members([music, film, guild], "category") == (guild, film, music)
+    assert sort_members([music, film, guild], "category", categories=["music"]) == (music, guild, film)
+    assert sort_members([music, film, guild], "associations_first") == (guild, music, film)
 
 
 @pytest.mark.parametrize("rule", list(OrderRule))
@@ -145,9 +145,9 @@ def test_sorting_arbitrary_names_keeps_all_members_and_is_idempotent(rule, data)
 )
 def test_gojuon_order_is_independent_of_input_order(readings, rng):
     members = [FakeMember(r, {"ja": r}) for r in set(readings)]
-    other = rng.sample(members, len(members))
+    shuffled = rng.sample(members, len(members))
     assert [fold_kana(m.reading) for m in sort_members(members, "gojuon")] == [
-        fold_kana(m.reading) for m in sort_members(other, "gojuon")
+        fold_kana(m.reading) for m in sort_members(shuffled, "gojuon")
     ]
 
 
@@ -163,7 +163,7 @@ def test_katakana_and_latin_folding_are_idempotent(text):
     assert fold_latin(fold_latin(text)) == fold_latin(text)
 
 
-def test_names_are_printed_as_registered():
+def test_printed_name_falls_back_to_another_language_and_omits_duplicates():
     names = {"ja": "髙橋映像株式会社", "en": "Takahashi Eizo Inc."}
     assert printed_name(names, "ja") == "髙橋映像株式会社"
     assert printed_name(names, "fr") == "Takahashi Eizo Inc."

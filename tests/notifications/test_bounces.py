@@ -68,6 +68,7 @@ def send_message(key="k", to="aya@mizuki.example"):
 
 
 def process(data):
+    """Process a mailbox an hour after ``AT``, and return the counts as a dictionary."""
     return vars(bounces.process_bounces(system_actor(AT + timedelta(hours=1)), data))
 
 
@@ -203,15 +204,15 @@ def test_delivery_report_other_than_failure_is_ignored(database, inbox, action):
 )
 def test_malformed_bounce_does_not_mark_unrelated_message(database, inbox, data):
     send_message()
-    other = data.replace(b"aya@mizuki.example", b"nobody@elsewhere.example")
-    assert process(other)["marked"] == 0
+    report = data.replace(b"aya@mizuki.example", b"nobody@elsewhere.example")
+    assert process(report)["marked"] == 0
     assert list_message_rows()[0].state is MessageState.sent
 
 
 @pytest.mark.hostile("bounce")
 def test_bounce_processing_enforces_size_limits_and_system_actor(database, inbox):
-    deep = b"".join(b"Content-Type: multipart/report; boundary=%d\n\n--%d\n" % (n, n) for n in range(3_000))
-    assert dsn.parse_bounces(deep) == ()
+    nested = b"".join(b"Content-Type: multipart/report; boundary=%d\n\n--%d\n" % (n, n) for n in range(3_000))
+    assert dsn.parse_bounces(nested) == ()
     many = make_report().replace(b"Original-Recipient", b"Action: failed\n\nOriginal-Recipient", 1)
     assert len(dsn.parse_bounces(many)) <= dsn.MAX_RECIPIENTS + 1
     mailbox = b"From a\n\n" * 20_000

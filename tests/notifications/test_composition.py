@@ -53,15 +53,17 @@ def store(tmp_path):
 def compose(tmp_path, store):
     def compose(template="signoffs/opened", language="en", branding=BRANDING, **context):
         mail = Mailer(InboxMailer(tmp_path), "portal@alliance.example", BASE_URL, "x" * 32)
-        due = Message(
+        queued = Message(
             id="0" * 32,
             recipient="aya@aoba.example",
             language=language,
             template=template,
             context={**RELEASED_CONTEXT, **context},
         )
-        sent = composition.compose_email(due, AT, replace(mail, branding=lambda: branding, files=store))
-        return email.message_from_bytes(sent.as_bytes(), policy=policy.default)
+        composed = composition.compose_email(
+            queued, AT, replace(mail, branding=lambda: branding, files=store)
+        )
+        return email.message_from_bytes(composed.as_bytes(), policy=policy.default)
 
     return compose
 

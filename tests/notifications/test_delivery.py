@@ -67,6 +67,8 @@ def read_inbox(folder: Path) -> list[email.message.EmailMessage]:
 
 
 class Backend:
+    """A mail backend that raises the given errors in order, then succeeds. ``sent`` records every attempt."""
+
     def __init__(self, *outcomes):
         self.outcomes, self.sent = list(outcomes), []
 
@@ -203,6 +205,8 @@ def test_email_template_without_subject_raises_permanent_error(tmp_path, monkeyp
 
 
 class Handler:
+    """An aiosmtpd handler. ``refuse`` and ``farewell`` are its RCPT and QUIT replies; ``pause`` delays DATA."""
+
     def __init__(self):
         self.messages = []
         self.refuse = None

@@ -21,9 +21,9 @@ def test_folded_email_subject_round_trips(subject, email_policy):
     message = EmailMessage(policy=email_policy)
     message["Subject"] = subject
     message.set_content("text")
-    sent = message.as_bytes()
-    assert message_from_bytes(sent, policy=policy.default)["Subject"] == subject
-    assert max(map(len, sent.split(b"\r\n"))) <= 78
+    raw = message.as_bytes()
+    assert message_from_bytes(raw, policy=policy.default)["Subject"] == subject
+    assert max(map(len, raw.split(b"\r\n"))) <= 78
 
 
 @pytest.mark.parametrize("email_policy", [headers.ASCII_POLICY, headers.UTF8_POLICY])
@@ -40,5 +40,5 @@ def test_an_address_that_looks_encoded_is_not_decoded(name, email_policy):
 def test_line_breaks_in_email_subject_become_spaces(separator):
     message = EmailMessage(policy=headers.ASCII_POLICY)
     message["Subject"] = f"Paid{separator}Bcc: x@x.example"
-    sent = message_from_bytes(message.as_bytes(), policy=policy.default)
-    assert sent.items() == [("Subject", "Paid Bcc: x@x.example")]
+    parsed = message_from_bytes(message.as_bytes(), policy=policy.default)
+    assert parsed.items() == [("Subject", "Paid Bcc: x@x.example")]

@@ -32,11 +32,13 @@ def status():
 
 
 def add_many(count):
+    """Enqueue *count* invitation emails, each to a different recipient."""
     for number in range(count):
         enqueue_mail(str(number), to=f"m{number}@mizuki.example")
 
 
 def add_code():
+    """Enqueue an email with a one-time code."""
     context = {"reader": "Aya", "member": {"en": "Mizuki"}, "minutes": 10}
     db.run(
         outbox.enqueue_message,
@@ -186,7 +188,7 @@ def test_daily_limit_postpones_ordinary_emails_and_keeps_room_for_codes(configur
     assert not db.read(get_mail_warning, system_actor(AT)).is_over_daily_limit
 
 
-def test_placeholder_sender_pauses_the_queue_and_fails_the_check(configure, relay):
+def test_placeholder_sender_pauses_queue_and_fails_mail_server_check(configure, relay):
     settings = configure(relay.url, FROM=DEFAULT_SENDER)
     add_many(1)
     assert (deliver_due(AT), relay.connections, status().queued) == (0, 0, 1)

@@ -53,6 +53,7 @@ def list_queued():
 
 
 def resend_all(role=Role.administrator, **later):
+    """Resend all failed emails at now plus *later*, and return the numbers queued and skipped."""
     return resend.resend_failed_messages(make_actor(role, at=datetime.now(UTC) + timedelta(**later)), POLICY)
 
 

@@ -169,7 +169,7 @@ def test_a_token_error_pauses_the_queue_and_quotes_no_secret(configure, tls_rela
     assert list_message_rows()[0].paused_since == AT
 
 
-def test_a_self_signed_certificate_is_accepted_only_on_loopback_without_a_sign_in(configure, relay, tmp_path):
+def test_self_signed_certificate_on_loopback_is_accepted_only_without_password(configure, relay, tmp_path):
     relay.offer_tls(write_certificate(tmp_path / "relay.pem"))
     assert check_mail_server(configure(relay.url)) is None
     assert "connect securely" in str(check_mail_server(configure(relay.url, PASSWORD="hunter2")))

@@ -49,13 +49,13 @@ def test_inbox_page_shows_sanitized_sent_email(send, tmp_path):
     browser.get("/inbox")
     send(app, name="<script>alert(1)</script>")
     listing = browser.get("/inbox")
-    path = listing.split('href="/inbox/')[1].split('"')[0]
-    text = browser.get(f"/inbox/{path}")
+    message_id = listing.split('href="/inbox/')[1].split('"')[0]
+    text = browser.get(f"/inbox/{message_id}")
     assert 'href="http://localhost:8000/invitation/abc">View invitation</a>' in text
     assert "style=" not in text
     assert "<script>" not in text
-    for bad in ("0" * 32, "..", "%2e%2e%2frensho.db", "x" * 32):
-        browser.get(f"/inbox/{bad}", 404)
+    for invalid_id in ("0" * 32, "..", "%2e%2e%2frensho.db", "x" * 32):
+        browser.get(f"/inbox/{invalid_id}", 404)
 
 
 @pytest.mark.parametrize(
@@ -69,10 +69,10 @@ def test_inbox_page_shows_sanitized_sent_email(send, tmp_path):
 @pytest.mark.asvs("13.4.5")
 def test_inbox_page_is_absent_outside_local_development(database, tmp_path, changes):
     app = small_app(tmp_path, **changes)
-    client, address = app.test_client(), app.extensions["rensho-settings"].base_url
-    assert client.get("/sign-in", base_url=address).status_code == 200
+    client, base_url = app.test_client(), app.extensions["rensho-settings"].base_url
+    assert client.get("/sign-in", base_url=base_url).status_code == 200
     for path in ("/inbox", "/inbox/" + "0" * 32):
-        assert client.get(path, base_url=address).status_code == 404
+        assert client.get(path, base_url=base_url).status_code == 404
 
 
 @pytest.mark.parametrize(

@@ -43,8 +43,8 @@ def test_paused_queue_warning_and_retry_are_shown_only_to_staff(site, vote):
         assert "the relay is &lt;down&gt;</code>" in page
         assert "Retry now" in page
         assert "Check email settings" in page
-    with site.client(vote.signatories[vote.member_ids[0]]) as member:
-        page = member.get(f"/rounds/{vote.round.id}", follow_redirects=True)
+    with site.client(vote.signatories[vote.member_ids[0]]) as client:
+        page = client.get(f"/rounds/{vote.round.id}", follow_redirects=True)
         assert (page.status_code, views.get_mail_warning()) == (200, None)
         assert "paused" not in page.text
 

@@ -62,8 +62,8 @@ def test_every_potentially_personal_column_is_classified():
     pattern = re.compile(
         r"(^|_)(names?|email|recipient|address|agent|contact|title|people|to_text|from_text)(_|$)"
     )
-    named = {f"{table}.{name}" for table, _who, name in inventory.NAME_COLUMNS}
-    named |= {f"{table}.{name}" for table, name in inventory.UNLINKED_NAME_COLUMNS}
+    name_columns = {f"{table}.{name}" for table, _who, name in inventory.NAME_COLUMNS}
+    name_columns |= {f"{table}.{name}" for table, name in inventory.UNLINKED_NAME_COLUMNS}
     covered_tables = {*inventory.PERSONAL_TABLES, *(table for table, _who in inventory.EVIDENCE_COLUMNS)}
     columns = {
         f"{name}.{column.name}"
@@ -71,7 +71,7 @@ def test_every_potentially_personal_column_is_classified():
         for column in table.columns
         if name not in covered_tables and pattern.search(column.name)
     }
-    assert columns == named | set((_NON_PERSONAL_COLUMNS + _COLUMNS_ERASED_BY_OWN_PACKAGE).split())
+    assert columns == name_columns | set((_NON_PERSONAL_COLUMNS + _COLUMNS_ERASED_BY_OWN_PACKAGE).split())
 
 
 def test_every_timed_retention_rule_is_configurable():
@@ -88,7 +88,7 @@ def test_retention_setting_is_clamped_to_its_limits():
     assert retention.get_retention_days("mails", {"kept_mails": 9_999}) == 3650
 
 
-# --- retention -- ----------------------------------------------------------------------------------
+# --- retention ------------------------------------------------------------------------------------
 
 
 def test_purge_deletes_expired_data_and_logs_counts(scenario):
@@ -155,9 +155,9 @@ def test_worker_purges_each_kind_of_data_after_configured_period(app):
         insert(session, "errand", state="done", ended_at=now - 10 * DAY, file_digest=file)
 
     def remaining_after_purge(**days):
-        chosen = {f"kept_{key}": item for key, item in days.items()}
+        periods = {f"kept_{key}": item for key, item in days.items()}
         with db.transaction() as session:
-            session.execute(sa.update(Association).values(settings=chosen))
+            session.execute(sa.update(Association).values(settings=periods))
         app.extensions["rensho-worker"]().drain()
         with db.transaction() as session:
             counts = [
@@ -172,7 +172,7 @@ def test_worker_purges_each_kind_of_data_after_configured_period(app):
     assert remaining_after_purge(files=9) == [0, 0, False]
 
 
-# --- data export --- -------------------------------------------------------------------------------
+# --- data export ----------------------------------------------------------------------------------
 
 
 def test_personal_data_export_contains_only_own_data_and_no_secrets(scenario):
@@ -247,8 +247,8 @@ def test_erased_person_remains_only_in_evidence_that_still_verifies(scenario):
         "authority",
         "message",
     }
-    acts = db.read(lambda s, _a: s.execute(sa.text("SELECT act, digest FROM signoff")).all(), scenario.staff)
-    assert [digest_of(json.loads(act)) for act, _digest in acts] == [digest for _act, digest in acts]
+    rows = db.read(lambda s, _a: s.execute(sa.text("SELECT act, digest FROM signoff")).all(), scenario.staff)
+    assert [digest_of(json.loads(act)) for act, _digest in rows] == [digest for _act, digest in rows]
     assert db.read(lambda s, _a: integrity.verify_log(s, None), scenario.staff).problems == ()
     with pytest.raises(NotFound):  # already erased
         erase(scenario, person_id)
@@ -277,9 +277,9 @@ def test_erasure_retains_title_and_authority_only_for_people_who_signed(scenario
     for person in people:
         end_seats(scenario, person)
         erase(scenario, person)
-    signed, unsigned = db.read(read_titles, scenario.staff)
-    assert signed >= {('{"en":"Counsel"}', "As verified")}
-    assert unsigned == {("{}", "—")}
+    signer_rows, other_rows = db.read(read_titles, scenario.staff)
+    assert signer_rows >= {('{"en":"Counsel"}', "As verified")}
+    assert other_rows == {("{}", "—")}
 
 
 def test_export_and_erasure_cover_former_email_addresses(scenario):
@@ -300,8 +300,8 @@ def test_export_and_erasure_cover_former_email_addresses(scenario):
                 valid_for=DAY,
                 data={"email": new},
             )
-            entered = sessions.open_session(session, user, person_id=user.person_id, factors=[])
-            accounts.confirm_email_change(session, user, token=token, session_token=entered.token)
+            grant = sessions.open_session(session, user, person_id=user.person_id, factors=[])
+            accounts.confirm_email_change(session, user, token=token, session_token=grant.token)
         set_email(session, other, "shared@member.example")
 
     def set_email(session, act, email):
@@ -326,13 +326,13 @@ def test_erasure_rejects_active_user_self_stale_preview_and_bad_actor(scenario):
         erase(scenario, person_id, shown="sha256:" + "0" * 64)
     with pytest.raises(Conflict, match="cannot erase your own account"):
         erase(scenario, scenario.staff.person_id)
-    member = make_actor(Role.manager, member_id=scenario.member_ids[0], at=AT)
+    manager = make_actor(Role.manager, member_id=scenario.member_ids[0], at=AT)
     with pytest.raises(Forbidden):
-        db.read(erasure.preview_erasure, member, person_id=person_id)
+        db.read(erasure.preview_erasure, manager, person_id=person_id)
     plan = db.read(erasure.preview_erasure, scenario.staff, person_id=person_id)
-    late = make_actor(Role.administrator, at=AT, proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
+    admin = make_actor(Role.administrator, at=AT, proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
     with pytest.raises(StepUpRequiredError):
-        db.run(erasure.erase_account, late, person_id=person_id, shown=plan.digest)
+        db.run(erasure.erase_account, admin, person_id=person_id, shown=plan.digest)
 
 
 def test_repeated_erasure_request_notifies_administrators_once(scenario):

@@ -41,8 +41,8 @@ def find_links(client, path, text):
 
 
 def erase(client, path):
-    (shown,) = lxml.html.fromstring(client.get(path).text).xpath("//input[@name='shown']/@value")
-    assert submit(client, path, shown=shown).status_code == 303
+    (digest,) = lxml.html.fromstring(client.get(path).text).xpath("//input[@name='shown']/@value")
+    assert submit(client, path, shown=digest).status_code == 303
     assert client.get(path).status_code == 404
 
 
@@ -66,15 +66,15 @@ def test_person_without_a_seat_is_found_and_erased(app, vote, history):
         db.run(requests.request_signature, vote.staff, **target, name="Jo Park", email="jo@company.example")
     staff = client_of(app, vote.staff)
 
-    (company,) = find_links(staff, "/search?q=kana+mori", "Kana Mori")
-    assert find_links(staff, f"/search?q={EMAIL}", "Kana Mori") == [company]
-    (path,) = find_links(staff, company, "Kana Mori")
+    (member_path,) = find_links(staff, "/search?q=kana+mori", "Kana Mori")
+    assert find_links(staff, f"/search?q={EMAIL}", "Kana Mori") == [member_path]
+    (path,) = find_links(staff, member_path, "Kana Mori")
     assert "its links will stop working" in staff.get(path).text
     assert ("person" in list_tables_with(EMAIL)) == (history == "entered a code")
     erase(staff, path)
 
     assert list_tables_with(EMAIL, "Kana Mori") == set()
-    assert "erased.invalid" not in staff.get(company).text
+    assert "erased.invalid" not in staff.get(member_path).text
     assert db.read(lambda session, act: identity.load_session(session, session_token, act.at), signer) is None
     with pytest.raises(NotFound):
         db.read(links.open_link, anonymous_actor(), token=token)
@@ -114,7 +114,7 @@ def test_preview_names_everyone_at_a_shared_address_and_erasure_needs_step_up(vo
         )
 
 
-def test_members_do_not_see_requested_people(vote):
+def test_link_recipients_are_listed_for_staff_but_not_for_another_member(vote):
     send_request(vote)
     assert [person.name for person in db.read(list_signers, vote.staff)] == ["Kana Mori"]
     assert db.read(list_signers, make_actor(Role.manager, member_id=vote.member_ids[1])) == ()

@@ -20,7 +20,7 @@ def test_retention_export_and_erasure_pages_work_for_permitted_roles(app, caplog
     scenario = build_scenario(2)
     administrator = client_of(app, scenario.staff)
     person = scenario.signatories[scenario.member_ids[0]]
-    member, anonymous = client_of(app, person), app.test_client()
+    signer, anonymous = client_of(app, person), app.test_client()
 
     # The same access rules as in tests/application/access.
     erase_path, periods, own_data = (
@@ -28,7 +28,7 @@ def test_retention_export_and_erasure_pages_work_for_permitted_roles(app, caplog
         "/association/periods",
         "/account/data",
     )
-    clients = {"anonymous": anonymous, "member": member, "administrator": administrator}
+    clients = {"anonymous": anonymous, "member": signer, "administrator": administrator}
     statuses = {
         name: [
             client.get(path).status_code
@@ -46,15 +46,15 @@ def test_retention_export_and_erasure_pages_work_for_permitted_roles(app, caplog
     days = {"kept_sessions": "2", "kept_account_events": "45", "kept_files": "3", "kept_invitations": "90"}
     assert submit(administrator, periods, kept_mails="3", **days).status_code == 422
     digest = db.read(members.find_association, scenario.staff).digest
-    changed = submit(administrator, periods, kept_mails="400", **days, shown=digest)
-    assert changed.status_code == 303
+    response = submit(administrator, periods, kept_mails="400", **days, shown=digest)
+    assert response.status_code == 303
     assert "400 days" in anonymous.get("/privacy").text
-    assert "account activity for the last 45 days" in member.get("/account/events").text
+    assert "account activity for the last 45 days" in signer.get("/account/events").text
     save_page("privacy", administrator.get("/privacy"))
 
-    save_page("own", member.get(own_data))
-    assert json.loads(member.get(own_data + ".json").text)["account"]["id"] == person.person_id
-    assert submit(member, own_data + "/erasure", on=own_data).status_code == 303
+    save_page("own", signer.get(own_data))
+    assert json.loads(signer.get(own_data + ".json").text)["account"]["id"] == person.person_id
+    assert submit(signer, own_data + "/erasure", on=own_data).status_code == 303
 
     save_page("refused", administrator.get(erase_path))
     assert "Remove this user from all organisations" in administrator.get(erase_path).text
@@ -70,5 +70,5 @@ def test_retention_export_and_erasure_pages_work_for_permitted_roles(app, caplog
     assert submit(administrator, erase_path, shown=digest).status_code == 303
     assert f"erased person {person.person_id}" in caplog.text  # to repeat the erasure after a restore
     assert administrator.get(erase_path).status_code == 404
-    assert member.get(own_data).status_code == 303  # signed out
+    assert signer.get(own_data).status_code == 303  # signed out
     assert administrator.get(f"/people/{person.person_id}").status_code == 200

@@ -54,20 +54,20 @@ def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
     assert count_rows(database) == before
 
     staff = make_actor(Role.case_manager)
-    listed = db.read(campaigns.list_campaigns, staff)
-    assert sorted(campaign.collects_works for campaign in listed) == [False, True, True]
-    letter = next(campaign for campaign in listed if not campaign.collects_works)
-    (sent,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=letter.id)
-    assert get_assurance(sent.frame) == "standard"
-    assert db.read(lambda session, act: signoffs.get_tally(session, sent.id, act.at), staff).unanswered == 1
+    all_campaigns = db.read(campaigns.list_campaigns, staff)
+    assert sorted(campaign.collects_works for campaign in all_campaigns) == [False, True, True]
+    letter = next(campaign for campaign in all_campaigns if not campaign.collects_works)
+    (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=letter.id)
+    assert get_assurance(round_.frame) == "standard"
+    assert db.read(lambda session, act: signoffs.get_tally(session, round_.id, act.at), staff).unanswered == 1
 
-    buttons, ordinary, by_link, sign_on = lines
-    assert "http://localhost:8000/sign-on/" in sign_on
+    buttons_hint, password_hint, link_hint, sign_on_hint = lines
+    assert "http://localhost:8000/sign-on/" in sign_on_hint
     assert before["sign_on_request"] == 4
-    assert demo_letter.SIGNER_EMAIL in by_link
-    assert "http://localhost:8000/sign-in" in buttons
+    assert demo_letter.SIGNER_EMAIL in link_hint
+    assert "http://localhost:8000/sign-in" in buttons_hint
     for detail in (demo.STAFF_EMAIL, scenario.PASSWORD, "http://localhost:8000/inbox/authenticator"):
-        assert detail in ordinary
+        assert detail in password_hint
     assert "デモ用ユーザー" in demo.ensure_demo_data(datetime.now(UTC), installation, language="ja")[0]
     behind_proxy = replace(installation, settings=replace(installation.settings, trusted_proxies=1))
     (warning,) = demo.ensure_demo_data(datetime.now(UTC), behind_proxy)
@@ -136,13 +136,13 @@ def test_demo_vote_is_open_and_each_member_is_in_its_configured_state(installati
 def test_demo_invitations_have_not_expired(installation: Installation):
     demo.create_demo_data(datetime.now(UTC), installation)
     staff = make_actor(Role.case_manager)
-    waiting = [
+    invitations = [
         item
         for member in db.read(members.list_members, staff)
         for item in db.read(members.list_invitations, staff, member_id=member.id)
     ]
-    assert waiting
-    assert not [item.email for item in waiting if item.state == "pending" and item.expired(staff.at)]
+    assert invitations
+    assert not [item.email for item in invitations if item.state == "pending" and item.expired(staff.at)]
 
 
 def add_association() -> None:

@@ -55,6 +55,7 @@ def app(tmp_path: Path, sqlite_database: db.Database) -> Iterator[Flask]:
 
 
 def now() -> Actor:
+    """Return the system actor at the current time."""
     return system_actor(datetime.now(UTC))
 
 
@@ -219,12 +220,12 @@ def test_demo_sign_in_keeps_the_language_and_redirects_only_to_local_paths(app, 
 def test_demo_sign_in_restores_a_form_sent_after_the_session_expired(app):
     create_account(demo.STAFF_EMAIL)
     client = app.test_client()
-    expired = submit(client, "/account", on="/help", name="Typed Name")
-    assert expired.status_code == 401
-    restored = client.post(
-        "/sign-in/demo", data={**read_form(expired.text, "user"), "user": demo.STAFF_EMAIL}
+    expired_page = submit(client, "/account", on="/help", name="Typed Name")
+    assert expired_page.status_code == 401
+    restored_page = client.post(
+        "/sign-in/demo", data={**read_form(expired_page.text, "user"), "user": demo.STAFF_EMAIL}
     )
-    assert read_form(restored.text, "name")["name"] == "Typed Name"
+    assert read_form(restored_page.text, "name")["name"] == "Typed Name"
 
 
 def test_demo_password_is_prefilled_only_for_local_requests_after_demo_sign_in(app):
@@ -287,7 +288,7 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
     assert [[factor["kind"] for factor in factors] for factors in recorded] == [["password"]] * 5
 
 
-def test_front_page_of_an_earlier_demo_offers_only_what_works(app):
+def test_front_page_omits_demo_links_whose_data_is_missing(app):
     client = app.test_client()
     page = client.get("/").text
     assert "Run a letter" in page
@@ -297,7 +298,7 @@ def test_front_page_of_an_earlier_demo_offers_only_what_works(app):
 
 
 @pytest.mark.integration
-def test_front_page_leads_to_the_secretary_the_signers_email_and_a_verdict(app):
+def test_demo_front_page_links_to_staff_sign_in_signer_email_and_verification(app):
     demo.ensure_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
     app.extensions["rensho-worker"]().drain()
     client = app.test_client()

@@ -79,7 +79,7 @@ def test_committed_example_pdf_matches_the_current_brief_and_clauses(law):
 
 @pytest.mark.integration
 def test_example_letter_is_stamped_on_every_page_and_its_id_depends_on_the_date(monkeypatch):
-    """The previous test relies on the PDF's identifier, and the stamp marks the letter as an example."""
+    """The stamp marks the letter as an example. Outdated PDFs are detected by their identifier."""
     rendered = example_letters.render_example_letter("eu")
     text = extract_pdf_text(rendered)
     assert text.count("\f") <= text.count(REHEARSAL_STAMP)

@@ -1,4 +1,4 @@
-"""A rehearsal does no step twice."""
+"""A rehearsal does not repeat work such as parsing."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A rehearsal finds text lists too, and reports how its tables were read."""
+"""A rehearsal also finds works lists in text files, and reports how its tables were read."""
 
 from pathlib import Path
 
@@ -83,10 +83,10 @@ def test_import_report_names_the_answers_used_and_truncates_long_lists():
     assert lines[-2] == "a.csv: 5 more messages are not shown."
 
 
-def test_a_title_must_be_printable_in_the_letters_font_as_well_as_the_schedules(inputs):
+def test_work_title_with_character_missing_from_letter_font_is_rejected(inputs):
     (inputs.works / "eclair.csv").write_text("Title,Year\nQuiet Pier,2019\nNight ⌥ Ferry,2020\n")
-    with pytest.raises(ValidationError) as rejected:
+    with pytest.raises(ValidationError) as error:
         read_inputs(inputs)
-    (problem,) = rejected.value.problems
+    (problem,) = error.value.problems
     assert problem.where.endswith("line 3, column Title")
     assert "cannot be shown in the PDF" in str(problem.sentence)

@@ -197,9 +197,9 @@ def test_verify_reports_each_edition_as_a_genuine_rehearsal_copy(out, edition, t
 
 def test_the_public_letter_does_not_pass_with_the_proof_of_another_rehearsal(out, inputs, tmp_path):
     assert rehearse(inputs)
-    other = verify_offline(tmp_path, out / "letter.public.pdf", inputs.out, "public")
-    assert other.returncode == 1
-    assert "not genuine" in other.stdout
+    result = verify_offline(tmp_path, out / "letter.public.pdf", inputs.out, "public")
+    assert result.returncode == 1
+    assert "not genuine" in result.stdout
 
 
 # --- quorum and invalid input ---------------------------------------------------------------------
@@ -493,7 +493,7 @@ def test_catalogue_letter_names_all_companies_in_both_languages_in_gojuon_order(
 @pytest.mark.shared
 def test_catalogue_schedule_lists_every_work_exactly_once(catalogue, shared_data):
     owners_by_url: dict[str, set[str]] = {}
-    rows = 0
+    row_count = 0
     with (shared_data / "catalogue" / "members.csv").open(encoding="utf-8-sig", newline="") as file:
         names = {row["slug"]: row["name_en"] for row in csv.DictReader(file)}
     for slug, name in names.items():
@@ -501,21 +501,21 @@ def test_catalogue_schedule_lists_every_work_exactly_once(catalogue, shared_data
             encoding="utf-8-sig", newline=""
         ) as file:
             for row in csv.DictReader(file):
-                rows += 1
+                row_count += 1
                 owners_by_url.setdefault(row["catalogue_url"], set()).add(name)
-    assert (rows, len(owners_by_url), sum(len(owners) == 2 for owners in owners_by_url.values())) == (
+    assert (row_count, len(owners_by_url), sum(len(owners) == 2 for owners in owners_by_url.values())) == (
         2070,
         2030,
         40,
     )
     for edition in EDITIONS:
-        listed = read_schedule(catalogue, edition)
-        assert len(listed) == 2030
-        assert [int(row["number"]) for row in listed] == list(range(1, 2031))
-        assert sum(" | " in row["owners_en"] for row in listed) == 40
-        runs = [owners for owners, _ in groupby(row["owners_en"] for row in listed)]
+        schedule = read_schedule(catalogue, edition)
+        assert len(schedule) == 2030
+        assert [int(row["number"]) for row in schedule] == list(range(1, 2031))
+        assert sum(" | " in row["owners_en"] for row in schedule) == 40
+        runs = [owners for owners, _ in groupby(row["owners_en"] for row in schedule)]
         assert len(runs) == len(set(runs))  # Joint works do not interrupt an owner's rows.
-        owners = sorted(sorted(row["owners_en"].split(" | ")) for row in listed)
+        owners = sorted(sorted(row["owners_en"].split(" | ")) for row in schedule)
         assert owners == sorted(sorted(owner_names) for owner_names in owners_by_url.values())
         record = read_record(catalogue, edition)
         assert record["schedule"]["works"] == 2030

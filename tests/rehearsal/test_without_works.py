@@ -116,9 +116,9 @@ def test_rehearsal_reports_recipient_and_subject_taken_from_letter(
     (tmp_path / "members.csv").write_text(TABLE)
     (tmp_path / "draft.txt").write_text(text)
     options = {"brief": None, "quorum_rule": "2/3", "approve": None, "order": "gojuon"}
-    read = read_rehearsal_input(tmp_path / "members.csv", None, letter=tmp_path / "draft.txt", **options)
-    assert (read.addressee["names"], read.letter.texts["en"].subject) == (recipient, subject)
-    assert any(notice in message.render("en") for message in read.notices)
+    parsed = read_rehearsal_input(tmp_path / "members.csv", None, letter=tmp_path / "draft.txt", **options)
+    assert (parsed.addressee["names"], parsed.letter.texts["en"].subject) == (recipient, subject)
+    assert any(notice in message.render("en") for message in parsed.notices)
 
 
 def test_a_letter_that_cannot_be_imported_stops_the_rehearsal(tmp_path):

@@ -79,7 +79,7 @@ def test_changing_the_assurance_level_is_confirmed_and_logged(browser):
     assert load_association().assurance is Assurance.standard
     browser.post("/settings/assurance", level="strict", password=PASSWORD)
     assert load_association().assurance is Assurance.strict
-    browser.post("/settings/assurance", 422, level="standard")  # The proof covers only the other level.
+    browser.post("/settings/assurance", 422, level="standard")  # Step-up was for "strict" only.
     [entry] = db.read(log.list_log_entries, SYSTEM, kind="members:assurance:changed")
     assert entry.content["payload"] == {"from": "standard", "to": "strict"}
 

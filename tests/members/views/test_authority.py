@@ -18,9 +18,10 @@ from tests.support.sessions import restore_step_up
 
 @pytest.fixture
 def company(app):  # noqa: F811
+    """Return a member, browsers for its manager and its viewer, and its seats by email address."""
     member = make_member()
     clerk = sign_in_member_user(app, member, Role.viewer, email="clerk@mizuki.example")
-    boss = _person(app, member, "boss@mizuki.example", "社長 一郎", Role.manager)
+    boss = _sign_in_as(app, member, "boss@mizuki.example", "社長 一郎", Role.manager)
     seats = {
         user_seat.email: user_seat
         for user_seat in db.read(members.list_seats, system_actor(NOW), member_id=member.id)
@@ -28,7 +29,7 @@ def company(app):  # noqa: F811
     return member, boss, clerk, seats
 
 
-def _person(app, member, email, name, *roles):  # noqa: F811
+def _sign_in_as(app, member, email, name, *roles):  # noqa: F811
     from portal.identity import service as identity
 
     act = system_actor(NOW)
@@ -78,7 +79,7 @@ def test_authority_is_claimed_questioned_verified_and_withdrawn_on_pages(app, st
     assert "poa.pdf" in page
     staff.post(claim_path + "/ask", page=claim_path, **{"ask-question": "Who signed it?"})
     assert "Who signed it?" in boss.get(claim_path)
-    stale = page.split('name="decide-shown"')[1].split('value="')[1].split('"')[0]
+    stale_digest = page.split('name="decide-shown"')[1].split('value="')[1].split('"')[0]
     post_with_files(
         boss,
         claim_path + "/evidence",
@@ -88,7 +89,7 @@ def test_authority_is_claimed_questioned_verified_and_withdrawn_on_pages(app, st
         **{"more-answer": "The director."},
     )
     assert "has changed since you opened it" in staff.post(
-        claim_path + "/decide", 422, page=claim_path, do="verify", **{"decide-shown": stale}
+        claim_path + "/decide", 422, page=claim_path, do="verify", **{"decide-shown": stale_digest}
     )
     current_digest = staff.get(claim_path).split('name="decide-shown"')[1].split('value="')[1].split('"')[0]
     assert "Enter a brief reason" in staff.post(
@@ -118,8 +119,8 @@ def test_evidence_is_served_as_attachment_to_authorized_users_only(app, staff, c
     assert response.headers["Content-Disposition"].startswith("attachment")
     assert "%E5%A7%94%E4%BB%BB%E7%8A%B6.html.pdf" in response.headers["Content-Disposition"]
     assert response.headers["X-Content-Type-Options"] == "nosniff"
-    outsider = _person(app, make_member("b", "B Inc.", "", ""), "spy@b.example", "Spy", Role.manager)
-    colleague = _person(app, member, "c@mizuki.example", "Colleague", Role.contributor)
+    outsider = _sign_in_as(app, make_member("b", "B Inc.", "", ""), "spy@b.example", "Spy", Role.manager)
+    colleague = _sign_in_as(app, member, "c@mizuki.example", "Colleague", Role.contributor)
     for other in (outsider, colleague):
         assert other.client.get(f"{claim_path}/files/{file_id}").status_code == 404
         other.get(claim_path, 404)
@@ -162,7 +163,7 @@ def test_authority_pages_block_self_claim_self_verification_and_wrong_roles(app,
     claim_path = post_with_files(staff, f"/seats/{seats['clerk@mizuki.example'].id}/authority", **CLAIM)
     page = staff.get(claim_path)
     assert 'value="verify"' not in page  # The claimant cannot verify.
-    assert "cannot verify a request that you submitted" in _decide(staff, claim_path)
+    assert "cannot verify a request that you submitted" in _post_verification(staff, claim_path)
     auditor = Browser(app)
     auditor.sign_in("iris@alliance.example", PASSWORD)
     auditor.get(claim_path)
@@ -170,7 +171,7 @@ def test_authority_pages_block_self_claim_self_verification_and_wrong_roles(app,
     clerk.get(f"/seats/{seats['clerk@mizuki.example'].id}/authority", 404)
 
 
-def _decide(browser, claim_path):
+def _post_verification(browser, claim_path):
     token = browser.token("/account")
     digest = db.read(members.get_claim, system_actor(NOW), claim_id=claim_path[-32:]).digest
     response = browser.client.post(
@@ -180,16 +181,17 @@ def _decide(browser, claim_path):
     return response.get_data(as_text=True)
 
 
-def test_only_manager_hands_over_seat_on_page_and_is_signed_out(app, staff, company, tmp_path):  # noqa: F811
+def test_sole_manager_hands_over_seat_on_page_and_is_signed_out(app, staff, company, tmp_path):  # noqa: F811
     member, boss, _clerk, seats = company
-    seat = f"/seats/{seats['boss@mizuki.example'].id}"
-    assert "only company admin" in boss.get(seat)
-    assert "only company admin" in boss.post(seat, 422, do="end")
-    boss.post(seat + "/hand-over", 422, email="boss@mizuki.example", name="B")
+    seat_path = f"/seats/{seats['boss@mizuki.example'].id}"
+    assert "only company admin" in boss.get(seat_path)
+    assert "only company admin" in boss.post(seat_path, 422, do="end")
+    boss.post(seat_path + "/hand-over", 422, email="boss@mizuki.example", name="B")
     assert (
-        boss.post(seat + "/hand-over", email="next@mizuki.example", name="次 花子") == f"/members/{member.id}"
+        boss.post(seat_path + "/hand-over", email="next@mizuki.example", name="次 花子")
+        == f"/members/{member.id}"
     )
-    assert "next@mizuki.example has been invited" in boss.get(seat)
+    assert "next@mizuki.example has been invited" in boss.get(seat_path)
     link = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[-1]}"
     successor = Browser(app)
     successor.post(link, answer="accept", name="次 花子", password=PASSWORD)
@@ -200,7 +202,7 @@ def test_only_manager_hands_over_seat_on_page_and_is_signed_out(app, staff, comp
 
 def test_association_page_enables_two_person_rule(staff):  # noqa: F811
     text = staff.get("/association/edit")
-    shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
+    digest = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     fields = {
         "name_en": "Fictional Content Alliance",
         "code": "FCA",
@@ -208,5 +210,5 @@ def test_association_page_enables_two_person_rule(staff):  # noqa: F811
         "language": "en",
         "order_rule": "gojuon",
     }
-    staff.post("/association/edit", **fields, shown=shown, two_people="y")
+    staff.post("/association/edit", **fields, shown=digest, two_people="y")
     assert db.read(lambda s, _a: members.get_association(s).settings["two_people"], system_actor(NOW)) is True

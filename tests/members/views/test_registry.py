@@ -86,10 +86,10 @@ def test_staff_create_edit_and_search_members(staff):
     text = staff.post("/members/new", 422, **member_fields(country="XX", name_kana=""))
     assert "Kumo Toys Inc." in text
     assert text.count("field-bad") == 1
-    shown = staff.get(member_path + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post(member_path + "/edit", **member_fields(weight="5"), shown=shown)
+    digest = staff.get(member_path + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    staff.post(member_path + "/edit", **member_fields(weight="5"), shown=digest)
     assert "Another user has changed this member" in staff.post(
-        member_path + "/edit", 422, **member_fields(weight="6"), shown=shown
+        member_path + "/edit", 422, **member_fields(weight="6"), shown=digest
     )
     assert "くも玩具" in staff.get("/members?search=ｸﾓ&category=toys")
     assert "No members found" in staff.get("/members?search=zzz")
@@ -117,10 +117,10 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
     assert "unchanged" in upload(CSV, 200)
     text = upload(CSV.replace(",JP,", ",FR,"), 200)
     assert "<del>JP</del></td><td><ins>FR</ins>" in text
-    sent = {
+    form = {
         name: text.split(f'name="{name}"')[1].split('value="')[1].split('"')[0] for name in ("table", "shown")
     }
-    assert "France" in staff.get(staff.post("/members/import/confirm", page="/members/import", **sent))
+    assert "France" in staff.get(staff.post("/members/import/confirm", page="/members/import", **form))
     assert (
         staff.client.post(
             "/members/import/confirm", data={"csrf_token": staff.token("/members/import"), "table": "***"}
@@ -134,9 +134,9 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
 
     def send(status, previous="", path="/members/import", **fields):
         hidden = re.findall(r'name="(table|shown|import-state)"[^>]*? value="([^"]*)"', previous)
-        sent = {name: html.unescape(value) for name, value in hidden} or {"file": (io.BytesIO(data), "m.csv")}
+        form = {name: html.unescape(value) for name, value in hidden} or {"file": (io.BytesIO(data), "m.csv")}
         response = staff.client.post(
-            path, data={"csrf_token": staff.token("/members/import"), **sent, **fields}
+            path, data={"csrf_token": staff.token("/members/import"), **form, **fields}
         )
         assert response.status_code == status
         if status != 303:
@@ -200,13 +200,13 @@ def test_staff_resend_and_revoke_invitation_on_member_page(staff, anonymous, tmp
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="en")
     act = system_actor(NOW)
     invitation = db.read(members.list_invitations, act, member_id=member.id)[0]
-    (first,) = read_invitation_tokens(tmp_path / "outbox")
+    (old_token,) = read_invitation_tokens(tmp_path / "outbox")
     staff.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}")
-    (second,) = set(read_invitation_tokens(tmp_path / "outbox")) - {first}
-    anonymous.get(f"/invitation/{first}", 404)
-    anonymous.get(f"/invitation/{second}")
+    (new_token,) = set(read_invitation_tokens(tmp_path / "outbox")) - {old_token}
+    anonymous.get(f"/invitation/{old_token}", 404)
+    anonymous.get(f"/invitation/{new_token}")
     staff.post(f"/invitations/{invitation.id}/revoke", page=f"/members/{member.id}")
-    assert "was revoked" in anonymous.get(f"/invitation/{second}")
+    assert "was revoked" in anonymous.get(f"/invitation/{new_token}")
 
 
 def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, staff, tmp_path):
@@ -215,10 +215,10 @@ def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, st
     staff.post(f"/members/{second.id}/invite", email="aya@mizuki.example", roles=["viewer"], language="en")
     path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
     assert "/sign-in?next=/invitation" in Browser(app).get(path)
-    other = Browser(app)
-    other.sign_in("iris@alliance.example", PASSWORD)
-    assert "You are signed in as iris@alliance.example" in other.get(path)
-    other.post(path, 422, answer="accept")
+    wrong_user = Browser(app)
+    wrong_user.sign_in("iris@alliance.example", PASSWORD)
+    assert "You are signed in as iris@alliance.example" in wrong_user.get(path)
+    wrong_user.post(path, 422, answer="accept")
     assert browser.post(path, answer="accept") == "/"
     page = browser.get("/seats")
     assert page.count('name="seat"') == 2
@@ -236,18 +236,18 @@ def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, st
 
 def test_bulk_invitation_page_sends_only_valid_previewed_lines(staff, tmp_path):
     make_member()
-    good = "mizuki, aya@mizuki.example, 水城 彩, General Counsel"
+    valid_line = "mizuki, aya@mizuki.example, 水城 彩, General Counsel"
     fields = {"roles": ["viewer", "signatory"], "language": "ja"}
 
     def preview(lines):
         text = staff.post("/members/invitations", 200, lines=lines, **fields)
         return text, text.split('name="shown" value="')[1].split('"')[0]
 
-    text, _shown = preview(good)
+    text, _digest = preview(valid_line)
     assert "Will be invited" in text
     assert read_invitation_tokens(tmp_path / "outbox") == []
     assert "Will be invited" in preview("code,company,email,authority\nA7,mizuki,a@b.example,CEO")[0]
-    mixed = good + "\nmizuki musik publishing, b@b.example,, Director"
+    mixed = valid_line + "\nmizuki musik publishing, b@b.example,, Director"
     assert "Possible matches: 水城音楽出版株式会社" in preview("水城音楽, b@b.example,, Director")[0]
     text, mixed_digest = preview(mixed)
     assert "” not found." in text
@@ -256,12 +256,12 @@ def test_bulk_invitation_page_sends_only_valid_previewed_lines(staff, tmp_path):
         "/members/invitations", 422, lines=mixed, **fields, confirm="yes", shown=mixed_digest
     )
     assert "The list has changed since the preview" in staff.post(
-        "/members/invitations", 422, lines=good, **fields, confirm="yes", shown=mixed_digest
+        "/members/invitations", 422, lines=valid_line, **fields, confirm="yes", shown=mixed_digest
     )
     assert read_invitation_tokens(tmp_path / "outbox") == []
     staff.post("/members/invitations", lines=mixed, **fields, confirm="right", shown=mixed_digest)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 1
-    text, _ = preview(good)
+    text, _ = preview(valid_line)
     assert "has already been invited" in text
 
 
@@ -319,15 +319,15 @@ def test_invitee_refers_colleague_and_staff_invite_the_colleague(app, staff, ano
     staff.post(f"{invitation_path}/named", page=invitation_path)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
     assert "suggested inviting" not in staff.get("/")
-    sent = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
-    assert "山田 一郎" in staff.get(f"/invitations/{sent[0].id}")  # The history shows the first invitee.
+    rows = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
+    assert "山田 一郎" in staff.get(f"/invitations/{rows[0].id}")  # The history shows the first invitee.
 
 
 def test_invitation_reminders_can_be_turned_off_and_on(staff, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
-    (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
-    path = f"/invitations/{sent.id}"
+    (invitation,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
+    path = f"/invitations/{invitation.id}"
     assert "Next reminder:" in staff.get(path)
     staff.post(f"{path}/reminders", page=path, remind="no")
     assert "Reminders off" in staff.get(path)
@@ -339,18 +339,18 @@ def test_invitation_reminders_can_be_turned_off_and_on(staff, tmp_path):
 def test_correcting_invitation_address_revokes_old_link_and_sends_new_one(staff, anonymous, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
-    (first,) = read_invitation_tokens(tmp_path / "outbox")
-    (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
-    path = f"/invitations/{sent.id}/address"
+    (old_token,) = read_invitation_tokens(tmp_path / "outbox")
+    (invitation,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
+    path = f"/invitations/{invitation.id}/address"
     assert "not the one this invitation was sent to" in staff.post(
         path, 422, email="X@mizuki.example", name=""
     )
     assert "not a valid email address" in staff.post(path, 422, email="nobody", name="")
     staff.post(path, email="aya@mizuki.example", name="水城 彩")
-    anonymous.get(f"/invitation/{first}")
-    assert "was revoked" in anonymous.get(f"/invitation/{first}")
-    (second,) = set(read_invitation_tokens(tmp_path / "outbox")) - {first}
-    assert "aya@mizuki.example" in anonymous.get(f"/invitation/{second}")
+    anonymous.get(f"/invitation/{old_token}")
+    assert "was revoked" in anonymous.get(f"/invitation/{old_token}")
+    (new_token,) = set(read_invitation_tokens(tmp_path / "outbox")) - {old_token}
+    assert "aya@mizuki.example" in anonymous.get(f"/invitation/{new_token}")
 
 
 def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, staff):
@@ -380,10 +380,10 @@ def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, st
 
 @pytest.mark.integration
 def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staff):
-    mine, other = make_member(), make_member("b", "B Inc.", "", "")
-    manager = sign_in_member_user(app, mine, Role.manager)
-    manager.get(f"/members/{mine.id}")
-    manager.get(f"/members/{mine.id}/invite")
+    own, other = make_member(), make_member("b", "B Inc.", "", "")
+    manager = sign_in_member_user(app, own, Role.manager)
+    manager.get(f"/members/{own.id}")
+    manager.get(f"/members/{own.id}/invite")
     for path in (
         f"/members/{other.id}",
         f"/members/{other.id}/invite",
@@ -396,7 +396,7 @@ def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staf
         "/members/new",
         "/members/import",
         "/members/invitations",
-        f"/members/{mine.id}/edit",
+        f"/members/{own.id}/edit",
         "/association",
         "/association/edit",
         "/association/invite",
@@ -405,11 +405,11 @@ def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staf
         manager.get(path, 403)
     auditor = Browser(app)
     auditor.sign_in("iris@alliance.example", PASSWORD)
-    for path in ("/members", f"/members/{mine.id}", "/association", "/messages"):
+    for path in ("/members", f"/members/{own.id}", "/association", "/messages"):
         auditor.get(path)
-    for path in ("/members/new", "/members/import", f"/members/{mine.id}/edit", "/association/edit"):
+    for path in ("/members/new", "/members/import", f"/members/{own.id}/edit", "/association/edit"):
         auditor.get(path, 403)
-    for path in ("/members", f"/members/{mine.id}", "/seats", "/association", "/account", "/messages"):
+    for path in ("/members", f"/members/{own.id}", "/seats", "/association", "/account", "/messages"):
         assert "/sign-in" in Browser(app).where(path)
 
 
@@ -417,7 +417,7 @@ def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staf
 def test_administrator_edits_association_and_invites_staff(staff):
     assert "架空コンテンツ連合会" in staff.get("/association/edit")
     text = staff.get("/association/edit")
-    shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
+    digest = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     fields = {
         "name_en": "Fictional Content Alliance",
         "code": "FCB",
@@ -426,10 +426,10 @@ def test_administrator_edits_association_and_invites_staff(staff):
         "language": "en",
         "order_rule": "category",
     }
-    staff.post("/association/edit", **fields, shown=shown)
+    staff.post("/association/edit", **fields, shown=digest)
     assert "FCB" in staff.get("/association/edit")
     assert "Another user has changed the association" in staff.post(
-        "/association/edit", 422, **fields, shown=shown
+        "/association/edit", 422, **fields, shown=digest
     )
     staff.post("/association/edit", 422, **{**fields, "code": "x"})
 
@@ -438,8 +438,8 @@ def test_administrator_edits_association_and_invites_staff(staff):
 
     assert settings()["members_get_addressee_edition"] is False
     assert "checked" not in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
-    shown = staff.get("/association/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post("/association/edit", **fields, shown=shown, addressee_edition="y")
+    digest = staff.get("/association/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    staff.post("/association/edit", **fields, shown=digest, addressee_edition="y")
     assert settings()["members_get_addressee_edition"] is True
     assert "checked" in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
     staff.post(

@@ -39,9 +39,9 @@ def installation(tmp_path) -> Installation:
 
 
 def carry_and_issue(scenario, installation: Installation) -> None:
-    """Carry, countersign, issue and seal the letter of the stage's open round."""
+    """Approve, countersign, issue and seal the letter of the scenario's open round."""
     for exhibit in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
-        installation.files.put(str(exhibit.number).encode())  # The content that the stage's digest refers to.
+        installation.files.put(str(exhibit.number).encode())  # The scenario stores only the digest.
     scenario.carry()
     scenario.countersign()
     db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)

@@ -101,7 +101,7 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
         summary = create.create_backup(path, act, house=installation, passphrase=PASSPHRASE)
     assert summary.missing == ()
     assert summary.entries >= SIGNOFFS + len(acknowledged)
-    signed = verify_checkpoint(installation.log_key.memory.read_text(), installation.log_key.verifier)
+    checkpoint = verify_checkpoint(installation.log_key.memory.read_text(), installation.log_key.verifier)
 
     target = create_empty_installation("postgres" if database.is_sqlite else "sqlite")
     restored = restore.restore_backup(path, act, house=target, passphrase=PASSPHRASE)
@@ -115,9 +115,9 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
     now = system_actor(datetime.now(UTC))
     assert db.read(lambda session, _act: integrity.verify_log(session, target.log_key), now).is_intact
     size, root = db.read(
-        lambda session, _act: (log.get_log_size(session), log._compute_root(session, signed.size)), now
+        lambda session, _act: (log.get_log_size(session), log._compute_root(session, checkpoint.size)), now
     )
-    assert (signed.size, signed.root) == (summary.entries, root)
+    assert (checkpoint.size, checkpoint.root) == (summary.entries, root)
     assert (
         db.read(lambda session, _act: session.scalar(sa.text("SELECT count(*) FROM signoff")), now)
         == SIGNOFFS + 3

@@ -33,9 +33,7 @@ def exhibit(sqlite_database, make_scenario, installation):
     scenario = make_scenario()
     stamp_head_revision(sqlite_database)
     for existing in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
-        installation.files.put(
-            str(existing.number).encode()
-        )  # The content that the stage's digest refers to.
+        installation.files.put(str(existing.number).encode())  # The scenario stores only the digest.
     return db.run(
         evidence.add_exhibit,
         scenario.staff,
@@ -91,23 +89,23 @@ def test_restored_copy_deletes_no_files_while_the_original_owns_the_store(
 ):
     path, original = tmp_path / "a.backup", db.get_database()
     create.create_backup(path, system_now(), house=installation, passphrase=PASSPHRASE)
-    later = installation.files.put(b"of a row that came after the backup")
+    digest = installation.files.put(b"of a row that came after the backup")
     copy = create_empty_installation("sqlite")
     for name in ("files", "passing"):
         (installation.settings.data_dir / name).mkdir(exist_ok=True)
         (copy.settings.data_dir / name).symlink_to(installation.settings.data_dir / name)
     assert not restore_from(path, copy).may_sweep
     clean_up_files(copy, days=3)
-    assert f"{later[7:9]}/{later[9:]}" in {stored.name for stored in installation.files.place.names()}
+    assert f"{digest[7:9]}/{digest[9:]}" in {stored.name for stored in installation.files.place.names()}
 
     for store in (
         installation.files,
         installation.passing,
     ):  # The operator does this once the original is retired.
         store.place.remove(OWNER_OBJECT_NAME)
-    copied = db.get_database()
+    copy_database = db.get_database()
     clean_up_files(copy, days=3)
-    assert f"{later[7:9]}/{later[9:]}" not in {stored.name for stored in installation.files.place.names()}
+    assert f"{digest[7:9]}/{digest[9:]}" not in {stored.name for stored in installation.files.place.names()}
     db.set_database(original)
     assert not ownership.owns_file_stores(system_now(), house=installation)
-    db.set_database(copied)
+    db.set_database(copy_database)

@@ -66,6 +66,7 @@ class IssuedLetter:
 
 
 def system(**later):
+    """Return the system actor at now plus *later*."""
     return system_actor(datetime.now(UTC) + timedelta(**later))
 
 
@@ -116,6 +117,7 @@ def assert_log_is_intact(installation: Installation) -> None:
 
 
 def with_keys_of(installation: Installation, target: Installation) -> Installation:
+    """Replace the keys of *target* with those of *installation*, and reopen *target*."""
     shutil.rmtree(target.settings.keys_dir)
     shutil.copytree(installation.settings.keys_dir, target.settings.keys_dir)
     return open_installation(target.settings)
@@ -163,7 +165,7 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
 ):
     carry_and_issue(scenario, installation)
     first_letter_id = scenario.letter_id
-    before = download(scenario, installation, first_letter_id)
+    old_letter = download(scenario, installation, first_letter_id)
     issue_id = db.read(lambda session, _act: letters.find_letter_issue(session, first_letter_id).id, system())
     db.run(embargo.set_embargo, scenario.staff, issue_id=issue_id, until=system(hours=1).at, confirmed=True)
     open_next_vote(scenario)
@@ -187,22 +189,22 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
     assert new.log_key.origin != installation.log_key.origin
     assert result.recovery.former[0].checkpoint == checkpoint
     assert result.recovery.lost_entries > 3
-    assert result.unscheduled == (before.reference,)
+    assert result.unscheduled == (old_letter.reference,)
     assert (result.votes, len(query("SELECT id FROM signoff"))) == (1, 3)
     assert len(query("SELECT id FROM message WHERE template = 'signoffs/recovered'")) == 3
     findings = db.read(preflight.check_round, scenario.staff, round_id=scenario.now().id, house=new)
     assert "recovery" in {finding.code for finding in findings}
 
     carry_and_issue(scenario, new)
-    after = download(scenario, new, scenario.letter_id)
-    assert after.reference == lost.reference.replace("-0002", f"-{result.recovery.series}-0002")
-    assert after.vkey == new.log_key.vkey
-    assert all(letter.verifies_offline() for letter in (before, lost, after))
+    new_letter = download(scenario, new, scenario.letter_id)
+    assert new_letter.reference == lost.reference.replace("-0002", f"-{result.recovery.series}-0002")
+    assert new_letter.vkey == new.log_key.vkey
+    assert all(letter.verifies_offline() for letter in (old_letter, lost, new_letter))
     assert download(scenario, new, first_letter_id).verifies_offline()
     assert verify_logged(receipt, result.recovery.former[0].vkeys[0])
     assert_log_is_intact(new)
 
-    assert verification.check_upload(before.pdf, house=new).genuine
+    assert verification.check_upload(old_letter.pdf, house=new).genuine
     (tmp_path / "lost.pdf").write_bytes(lost.pdf)
     verdict = verification.check_file(tmp_path / "lost.pdf", house=new, proof=lost.proof).verdict
     assert (verdict.finding, verdict.failed) == ("record_lost", ())
@@ -265,7 +267,7 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
 ):
     backup = back_up(database, installation, tmp_path / "night.zip")
     scenario.sign(0)
-    last = db.run(log.sign_checkpoint, system(), key=installation.log_key).text
+    checkpoint = db.run(log.sign_checkpoint, system(), key=installation.log_key).text
     with_old_keys = with_keys_of(installation, create_empty_installation("sqlite"))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
         restore.restore_backup(backup, system(), house=with_old_keys)
@@ -280,7 +282,7 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
         db.run(log.sign_checkpoint, system(), key=open_installation(with_old_keys.settings).log_key)
 
     first = recover(backup, with_keys_of(with_old_keys, create_empty_installation("sqlite")))
-    assert [former.checkpoint for former in first.recovery.former] == [last]
+    assert [former.checkpoint for former in first.recovery.former] == [checkpoint]
     with pytest.raises(log.LogInconsistentError):
         db.run(log.sign_checkpoint, system(), key=installation.log_key)
 
@@ -347,7 +349,7 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
 
 
 def create_archival_copy(scenario, installation: Installation) -> tuple[bytes, str]:
-    """Return the first archival copy of the stage's letter, and its proof."""
+    """Return the first archival copy of the scenario's letter, and its proof."""
     issue_id = db.read(
         lambda session, _act: letters.find_letter_issue(session, scenario.letter_id).id, system()
     )
@@ -416,7 +418,7 @@ def test_log_entries_written_during_a_backup_are_provable_after_recovery(
 
 @pytest.mark.integration
 @sqlite_only
-def test_earlier_letters_page_offers_the_former_log_key(
+def test_verify_page_offers_former_log_key_for_letter_issued_before_recovery(
     database, scenario, installation, create_empty_installation, tmp_path
 ):
     carry_and_issue(scenario, installation)

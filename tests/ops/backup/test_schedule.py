@@ -66,11 +66,13 @@ def list_backups(folder):
 
 
 def report(installation, at, level):
+    """Return the messages of the backup checks at *level*, joined into one string."""
     findings = check_backups(installation.settings, system_actor(at))
     return " ".join(str(finding.message) for finding in findings if finding.level is level)
 
 
 def extend_log(installation):
+    """Append a log entry, and return the text of the new signed checkpoint."""
     act = system_actor(NOON)
     db.run(log.append, act, "backup:test:happened", new_id(), {})
     return db.run(log.sign_checkpoint, act, key=installation.log_key).text
@@ -103,7 +105,7 @@ def test_nightly_backup_time_follows_the_time_zone(installation):
 def test_backup_is_private_and_includes_the_keys(installation, folder):
     run_worker(installation, NOON)
     (path,) = list_backups(folder)
-    assert [stat.S_IMODE(each.stat().st_mode) for each in (folder, path)] == [0o700, 0o600]
+    assert [stat.S_IMODE(entry.stat().st_mode) for entry in (folder, path)] == [0o700, 0o600]
     with open_backup_archive(path) as backup:
         assert "keys" in backup.manifest["parts"]
     warnings = report(installation, NOON, Level.warning)
@@ -139,7 +141,7 @@ def test_failed_scheduled_backup_deletes_nothing_and_is_reported_and_retried(
     run_worker(installation, NOON)
     before, create = list_backups(folder), schedule.create_backup
 
-    def create_badly(path, *args, **kwargs):
+    def create_with_fault(path, *args, **kwargs):
         summary = create(path, *args, **kwargs)
         if fault == "full disk":
             raise OSError(errno.ENOSPC, "No space left on device")
@@ -147,7 +149,7 @@ def test_failed_scheduled_backup_deletes_nothing_and_is_reported_and_retried(
         return summary
 
     with monkeypatch.context() as patch:
-        patch.setattr(schedule, "create_backup", create_badly)
+        patch.setattr(schedule, "create_backup", create_with_fault)
         run_worker(installation, NOON + DAY)
     run_worker(installation, NOON + DAY + HOUR / 4)
     assert list_backups(folder) == before
@@ -172,13 +174,13 @@ def test_incomplete_backup_does_not_replace_older_ones(installation, folder, mon
 def test_second_worker_does_not_start_while_a_backup_runs(installation, folder, monkeypatch):
     create, calls = schedule.create_backup, []
 
-    def create_slowly(*args, **kwargs):
+    def start_second_backup(*args, **kwargs):
         calls.append(args)
         if len(calls) == 1:
             schedule.run_scheduled_backup(installation, folder, system_actor(NOON + HOUR))
         return create(*args, **kwargs)
 
-    monkeypatch.setattr(schedule, "create_backup", create_slowly)
+    monkeypatch.setattr(schedule, "create_backup", start_second_backup)
     run_worker(installation, NOON)
     assert len(calls) == len(list_backups(folder)) == 1
 
@@ -193,28 +195,28 @@ def test_backup_is_overdue_six_hours_after_its_time(installation):
 
 
 def test_backup_and_checkpoint_copy_jobs_get_their_own_workers(installation):
-    plain = make_workers(with_settings(installation, backup_dir=None))
-    added = make_workers(installation)[len(plain) :]
+    base_workers = make_workers(with_settings(installation, backup_dir=None))
+    added = make_workers(installation)[len(base_workers) :]
     assert [list(worker._handlers) for worker in added] == [["backup.create"], ["backup.copy_checkpoint"]]
 
 
 def test_checkpoint_copy_in_the_backup_folder_is_updated_as_the_log_grows(installation, folder):
     for minute in range(2):
-        note = extend_log(installation)
+        checkpoint = extend_log(installation)
         run_worker(installation, NOON + timedelta(minutes=minute), Lane.checkpoint_copy)
-        assert (folder / "checkpoint.last").read_text() == note
+        assert (folder / "checkpoint.last").read_text() == checkpoint
     assert not checkpoint_copy.is_copy_due(folder, system_actor(NOON))
     assert [path.name for path in folder.iterdir()] == ["checkpoint.last"]
 
 
 def test_checkpoint_of_another_log_is_preserved_in_the_backup_folder(installation, folder, tmp_path):
-    lost = load_or_make_signer(tmp_path / "lost/log.seed", installation.log_key.origin).sign(9, bytes(32))
+    foreign = load_or_make_signer(tmp_path / "lost/log.seed", installation.log_key.origin).sign(9, bytes(32))
     folder.mkdir()
-    (folder / "checkpoint.last").write_text(lost)
-    note = extend_log(installation)
+    (folder / "checkpoint.last").write_text(foreign)
+    checkpoint = extend_log(installation)
     run_worker(installation, NOON, Lane.checkpoint_copy)
-    assert (folder / "checkpoint.last").read_text() == note
-    assert [path.read_text() for path in folder.glob("checkpoint.*.old")] == [lost]
+    assert (folder / "checkpoint.last").read_text() == checkpoint
+    assert [path.read_text() for path in folder.glob("checkpoint.*.old")] == [foreign]
 
 
 @pytest.mark.parametrize("size", [1, 9])

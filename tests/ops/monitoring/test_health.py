@@ -131,8 +131,8 @@ def app(database, tmp_path):
 
 
 def test_readyz_reveals_only_the_name_and_result_of_each_check(app, monkeypatch):
-    client, probe = app.test_client(), {"headers": {"Host": "10.1.2.3:8000"}}
-    response = client.get("/readyz", **probe)
+    client, options = app.test_client(), {"headers": {"Host": "10.1.2.3:8000"}}
+    response = client.get("/readyz", **options)
     assert (response.status_code, response.text) == (200, "".join(f"{name}: ok\n" for name in CHECK_NAMES))
     assert response.mimetype == "text/plain"
     assert response.headers["Cache-Control"] == "no-store"
@@ -141,7 +141,7 @@ def test_readyz_reveals_only_the_name_and_result_of_each_check(app, monkeypatch)
     installation = app.extensions["rensho-house"]
     shutil.rmtree(installation.settings.files_dir, ignore_errors=True)
     installation.settings.files_dir.write_text("no folder")
-    response = client.get("/readyz", **probe)
+    response = client.get("/readyz", **options)
     assert response.status_code == 503
     assert response.text == "".join(
         f"{name}: {'not ok' if name == 'files' else 'ok'}\n" for name in CHECK_NAMES

@@ -130,10 +130,10 @@ def test_application_log_contains_no_personal_data_or_credentials(app, capture_l
     assert "test.breaks" in text
     assert text.count("ValueError") == 3
     assert "tests/ops/monitoring/test_log_format.py" in text
-    refusals = [
+    rejections = [
         line for line in text.splitlines() if "refused" in line
     ]  # These have the IP address; see security.md.
-    rest = "\n".join(line for line in text.splitlines() if line not in refusals).casefold()
+    rest = "\n".join(line for line in text.splitlines() if line not in rejections).casefold()
     escaped = {kind: json.dumps(value)[1:-1].casefold() for kind, value in PRIVATE_VALUES.items()}
     assert [
         kind for kind, value in PRIVATE_VALUES.items() if value.casefold() in rest or escaped[kind] in rest
@@ -150,11 +150,11 @@ def test_request_id_header_is_trusted_only_if_valid_and_from_a_proxy(database, t
         assert re.fullmatch("[0-9a-f]{32}", returned)
         return returned
 
-    plain = request_id.replace("-", "").lower()
-    assert get_request_id(proxied, request_id) == plain
-    assert get_request_id(proxied, request_id, "/static/img/mark.svg") == plain
-    assert get_request_id(direct, request_id) != plain
-    for text in ("", "x" * 32, plain + "0", f"{plain} {plain}", "<script>"):
+    normalized = request_id.replace("-", "").lower()
+    assert get_request_id(proxied, request_id) == normalized
+    assert get_request_id(proxied, request_id, "/static/img/mark.svg") == normalized
+    assert get_request_id(direct, request_id) != normalized
+    for text in ("", "x" * 32, normalized + "0", f"{normalized} {normalized}", "<script>"):
         assert get_request_id(proxied, text) != text
 
 

@@ -179,7 +179,7 @@ def test_sealing_durations_are_exported_as_a_histogram(monkeypatch, installation
     assert "rensho_seal_seconds_sum 7202.9" in text
 
 
-def test_empty_job_and_mail_queues_report_a_zero_backlog(database):
+def test_empty_queues_report_zero_backlog_and_use_case_label_is_dotted_path(database):
     empty = Backlog(0, timedelta(0), 0)
     assert (
         db.read(queue.get_job_backlog, make_system_actor())

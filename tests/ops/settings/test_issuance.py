@@ -52,24 +52,24 @@ def test_seal_replaced_during_sealing_is_used_for_both_editions_and_stays_publis
 ):
     first, seal_pdf = install_seal(installation, "First"), issuance.seal_pdf
 
-    def seal_during_upload(*args, **kwargs):
+    def replace_then_seal(*args, **kwargs):
         install_seal(installation, "Second")
         return seal_pdf(*args, **kwargs)
 
-    monkeypatch.setattr(issuance, "seal_pdf", seal_during_upload)
+    monkeypatch.setattr(issuance, "seal_pdf", replace_then_seal)
     issuance.seal_issue(scenario.staff, issue_id=issue_id, house=installation)
 
-    current = build_seal_pem(SYSTEM, installation=installation)
-    assert PinnedCertificate.parse(current).fingerprint == installation.current().sealer.fingerprint
-    assert f"/verify/seal.pem?fingerprint={first.fingerprint}\n" in current
-    earlier = build_seal_pem(SYSTEM, installation=installation, fingerprint=first.fingerprint)
+    current_pem = build_seal_pem(SYSTEM, installation=installation)
+    assert PinnedCertificate.parse(current_pem).fingerprint == installation.current().sealer.fingerprint
+    assert f"/verify/seal.pem?fingerprint={first.fingerprint}\n" in current_pem
+    first_pem = build_seal_pem(SYSTEM, installation=installation, fingerprint=first.fingerprint)
     query = sa.select(Edition.projection, Edition.file_digest)
     editions = db.read(lambda session, _act: session.execute(query).all(), SYSTEM)
     assert len(editions) == 2
     for projection, digest in editions:
         data = installation.files.get(digest)
         assert projection["seal"]["fingerprint"] == first.fingerprint
-        for pem in (earlier, get_seal_certificates(projection, lambda data=data: data, installation)):
+        for pem in (first_pem, get_seal_certificates(projection, lambda data=data: data, installation)):
             verify_signature(data, *find_signatures(data), PinnedCertificate.parse(pem))
     with pytest.raises(NotFound):
         build_seal_pem(SYSTEM, installation=installation, fingerprint="sha256:00")

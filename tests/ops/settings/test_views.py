@@ -65,6 +65,7 @@ def smtp():
 
 
 def get_current(browser: Browser):
+    """Return the installation with its stored settings applied."""
     return browser.client.application.extensions["rensho-house"].current()
 
 
@@ -97,7 +98,7 @@ def get_pause_reason() -> str | None:
     return db.read(get_queue_status, SYSTEM).reason
 
 
-def test_a_saved_server_sends_the_test_email_and_closes_the_inbox(browser, smtp):
+def test_saved_mail_server_sends_test_email_and_disables_test_inbox(browser, smtp):
     assert "No email server is in use" in browser.post("/settings/email/test", 422, page="/settings/email")
     browser.get("/inbox")
     browser.post("/settings/email", **{**MAIL, "port": smtp.port})
@@ -262,7 +263,7 @@ def test_stored_server_on_a_private_network_needs_the_operators_permission(open_
     assert not allowed.settings.is_tsa_public_only
 
 
-def test_a_link_local_server_is_never_allowed(browser, monkeypatch):
+def test_link_local_mail_server_is_rejected_without_connecting(browser, monkeypatch):
     browser.post("/settings/email", **{**MAIL, "host": "relay.example"})
     monkeypatch.setattr(
         socket, "getaddrinfo", lambda *_args, **_kwargs: [(2, 1, 6, "", ("169.254.0.1", 587))]
@@ -296,7 +297,7 @@ def test_a_time_stamp_authority_is_saved_tested_and_removed(browser):
 
 @pytest.mark.integration
 def test_uploaded_seal_certificate_is_validated_shown_and_removed(browser):
-    self_made = browser.client.get("/verify/seal.pem").text
+    self_signed = browser.client.get("/verify/seal.pem").text
     assert "passphrase is correct" in upload(browser, make_certificate_file(), 422, "wrong")
     assert "expired" in upload(browser, make_certificate_file(days_left=-1), 422)
     assert "too large" in upload(browser, bytes(300_000), 422)
@@ -307,10 +308,10 @@ def test_uploaded_seal_certificate_is_validated_shown_and_removed(browser):
     for text in ("CN=Alliance Seal", "CN=Example Root CA", "expires within 30 days"):
         assert text in page
     assert PASSPHRASE not in f"{page}{list_rows()}"
-    assert browser.client.get("/verify/seal.pem").text == get_current(browser).sealer.pem() != self_made
+    assert browser.client.get("/verify/seal.pem").text == get_current(browser).sealer.pem() != self_signed
 
     browser.post("/settings/seal/remove")
-    assert browser.client.get("/verify/seal.pem").text == self_made
+    assert browser.client.get("/verify/seal.pem").text == self_signed
 
 
 @pytest.mark.integration
@@ -337,7 +338,7 @@ def test_unreadable_settings_are_reported_and_never_replaced_by_defaults(browser
     assert get_current(browser).unreadable_settings == {}
 
 
-def test_readyz_checks_the_uploaded_certificate(browser):
+def test_readyz_fails_seal_check_if_uploaded_certificate_cannot_be_decrypted(browser):
     upload(browser, make_certificate_file())
     db.run(
         lambda session, _act: session.execute(sa.update(StoredSetting).values(secret=b"other key")), SYSTEM

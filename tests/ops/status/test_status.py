@@ -74,6 +74,7 @@ def run_command(app, *arguments):
 
 
 def report(installation, level, at=None):
+    """Return the messages of the quick checks at *level*, joined into one string."""
     findings = checks.run_quick_checks(
         installation, system_actor(at) if at else system_now(), show_errors=True
     )
@@ -116,7 +117,7 @@ def test_paused_email_queue_is_reported_as_an_error(installation, client):
 
 
 @pytest.mark.parametrize("settings", [{}])
-def test_only_a_local_installation_needs_no_mail_server(installation):
+def test_missing_mail_server_is_an_error_unless_the_installation_is_local(installation):
     assert not report(installation, Level.error)
     public = replace(installation.settings, base_url="https://portal.association.example")
     assert "No email server" in report(replace(installation, settings=public), Level.error)
@@ -231,7 +232,7 @@ def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, i
     assert run_command(app, "doctor").exit_code == 1
 
 
-def test_a_self_made_seal_is_a_warning_unless_the_installation_is_local(installation):
+def test_self_signed_seal_is_a_warning_unless_the_installation_is_local(installation):
     assert "testing only" not in report(installation, Level.warning)
     public = replace(installation.settings, base_url="https://portal.association.example")
     assert "testing only" in report(replace(installation, settings=public), Level.warning)
