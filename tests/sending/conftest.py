@@ -1,4 +1,4 @@
-"""A secretariat of one at Standard assurance, with three members and an unsent letter."""
+"""An association at Standard assurance with one staff user, three members and an unsent letter."""
 
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -26,7 +26,7 @@ ROLES = (Role.administrator, Role.case_manager, Role.officer)
 
 @dataclass
 class Office:
-    """The secretary, the members' ids by name, and helpers for the letter."""
+    """The staff actor, the members' IDs by name, and helpers for the letter."""
 
     staff: Actor
     members: dict[str, str]
@@ -48,6 +48,7 @@ class Office:
         db.run(working_copy.save_texts, self.staff, letter_id=self.letter.id, texts=texts, versions=versions)
 
     def column(self, query):
+        """Run an SQL query and return its first column."""
         return db.read(lambda session, _act: list(session.scalars(sa.text(query))), self.staff)
 
 

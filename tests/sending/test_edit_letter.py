@@ -123,18 +123,18 @@ def test_correction_is_rejected_unless_confirmed_as_displayed(vote):
     vote.edit("feees", "fees")
     assert "A typo." in vote.submit(422, accepted=[]).text
     assert "The draft has changed" in vote.submit(422, shown="sha256:earlier").text
-    shown = db.read(working_copy.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
+    digest = db.read(working_copy.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
     with pytest.raises(StepUpRequiredError):
         db.run(
             corrections.submit_working_copy,
             replace(vote.staff, proof=None),
             round_id=vote.id,
-            shown=shown,
+            shown=digest,
             reason="A typo.",
             confirmation=corrections.Confirmation((), timedelta(hours=1)),
         )
     vote.edit("14", "21")
-    assert "Ask everyone to sign again" in vote.submit(422, shown=shown).text
+    assert "Ask everyone to sign again" in vote.submit(422, shown=digest).text
     assert vote.office.column("SELECT id FROM correction") == []
 
 
@@ -149,9 +149,9 @@ def test_deadline_is_extended_to_cover_the_objection_period(site):  # noqa: F811
 def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):
     vote.add_user(None, Role.case_manager)
     vote.office.edit("feees", "fees")
-    shown = db.read(working_copy.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
+    digest = db.read(working_copy.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
     confirmation = corrections.Confirmation((), timedelta(hours=1))
-    arguments = {"round_id": vote.id, "shown": shown, "reason": "A typo.", "confirmation": confirmation}
+    arguments = {"round_id": vote.id, "shown": digest, "reason": "A typo.", "confirmation": confirmation}
     assert not db.run(corrections.submit_working_copy, vote.staff, **arguments)
     assert vote.round.amendments == ()
 

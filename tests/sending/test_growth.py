@@ -29,9 +29,9 @@ def test_sending_uses_bounded_statements_and_rows_per_company(office):
             addressee={"names": {"en": "Ministry"}},
             imported=import_text(LETTER, markdown=True),
         )
-        with count_queries() as counted:
+        with count_queries() as queries:
             office.send(signers)
-        return counted
+        return queries
 
     small, large = count(4), count(24)
     assert large.statements - small.statements <= 6 * 20

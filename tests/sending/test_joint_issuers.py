@@ -65,14 +65,15 @@ def validate(office, view, answer):
 
 
 def list_choices(visitor, name, state=""):
+    """Return the values of the inputs called *name*. *state* is an XPath filter such as ``[@checked]``."""
     return visitor.page.xpath(f"//input[@name='{name}']{state}/@value")
 
 
 def set_addressee(office, names):
     campaign = db.read(campaigns.get_campaign, office.staff, office.letter.campaign_id)
-    kept = {name: getattr(campaign, name) for name in ("title", "summary", "order_rule")}
+    unchanged = {name: getattr(campaign, name) for name in ("title", "summary", "order_rule")}
     addressee = {**campaign.addressee, "names": names}
-    db.run(campaigns.update_campaign, office.staff, campaign_id=campaign.id, addressee=addressee, **kept)
+    db.run(campaigns.update_campaign, office.staff, campaign_id=campaign.id, addressee=addressee, **unchanged)
 
 
 def test_joint_issuer_survives_circulation_campaign_edit_and_revision(site, office):  # noqa: F811
@@ -91,10 +92,10 @@ def test_joint_issuer_survives_circulation_campaign_edit_and_revision(site, offi
 
 
 def test_stale_review_page_does_not_unmark_joint_issuers(site, office):  # noqa: F811
-    older, acme = open_review(site), office.members["Acme, Inc."]
-    press(site, older, 200, save_options="1", issuers=[AOZORA, acme])
-    shown = html.unescape(read_review_form(older)["shown"][0])
-    assert set(read_review_form(press(site, older, 409, send="1", shown=shown))["issuers"]) == {AOZORA, acme}
+    stale, acme = open_review(site), office.members["Acme, Inc."]
+    press(site, stale, 200, save_options="1", issuers=[AOZORA, acme])
+    digest = html.unescape(read_review_form(stale)["shown"][0])
+    assert set(read_review_form(press(site, stale, 409, send="1", shown=digest))["issuers"]) == {AOZORA, acme}
 
 
 def test_marked_company_stays_a_joint_issuer_when_it_is_added_to_the_registry(site, office):  # noqa: F811
@@ -139,8 +140,8 @@ def test_letter_can_be_sent_again_without_a_joint_issuer_that_declined(site, off
     assert "cannot be issued without Acme, Inc." in status
     site.post(office.staff, f"/rounds/{view.id}/cancel", reason="Acme declined.")
     press(site, site.get(office.staff, f"/drafts/{office.letter.id}/review"), 303, send="1", issuers=[])
-    again = list_rounds(office)[0]
-    assert (again.rule, list_issuer_ids(again.frame)) == (view.chosen_rule, [])
+    new_round = list_rounds(office)[0]
+    assert (new_round.rule, list_issuer_ids(new_round.frame)) == (view.chosen_rule, [])
 
 
 def test_default_countries_are_shown_before_they_are_frozen(app, site, office, visit):  # noqa: F811

@@ -103,8 +103,8 @@ def test_sending_freezes_letter_options(site, office):  # noqa: F811
     preview = " ".join(extract_pdf_pages(site.client(staff).get(f"/rounds/{round_id}/preview.pdf").data))
     assert all(text in preview for text in ("For and on behalf of", "Ann Lee", "will be listed here"))
     assert NUMBER in site.get(staff, f"/revisions/{view.revision_id}")
-    word = site.client(staff).get(f"/revisions/{view.revision_id}.docx").data
-    assert b"NumberedParagraph" in zipfile.ZipFile(io.BytesIO(word)).read("word/document.xml")
+    docx = site.client(staff).get(f"/revisions/{view.revision_id}.docx").data
+    assert b"NumberedParagraph" in zipfile.ZipFile(io.BytesIO(docx)).read("word/document.xml")
 
 
 def test_reply_contact_is_exported_and_erased_by_email_address(office):

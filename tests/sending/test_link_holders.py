@@ -58,8 +58,8 @@ class Holder:
             **self.scope,
             rows=[WorkRow(title, kind=WorkKind.film, published="2013") for title in titles],
         )
-        shown = db.read(works.get_works_list, self.act, **self.scope).version
-        return db.run(works.submit_list, self.act, **self.scope, consent="public", shown=shown)
+        version = db.read(works.get_works_list, self.act, **self.scope).version
+        return db.run(works.submit_list, self.act, **self.scope, consent="public", shown=version)
 
 
 def read_emails(template):
@@ -212,9 +212,9 @@ def test_works_and_discussion_pages_link_only_to_pages_open_to_code_session(app,
 def test_signer_answers_own_claim_but_cannot_read_another_companys_list(holders):
     jane, yui = holders[JANE], holders[YUI]
     jane.submit_list("Alpha Voyage")
-    other = yui.submit_list("Alpha Voyage", "Secret Garden")
-    path = f"{jane.home}/members/{other.member_id}"
-    for suffix in ("", f"/submissions/{other.id}/files", f"/submissions/{other.id}.csv"):
+    submission = yui.submit_list("Alpha Voyage", "Secret Garden")
+    path = f"{jane.home}/members/{submission.member_id}"
+    for suffix in ("", f"/submissions/{submission.id}/files", f"/submissions/{submission.id}.csv"):
         assert jane.client.get(path + suffix).status_code == 404
     page = jane.client.get(f"{jane.home}/claims").text
     assert "Aozora" not in page

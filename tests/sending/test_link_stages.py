@@ -91,7 +91,7 @@ class Visitor:
 
 @pytest.fixture
 def letter(app, office):
-    """Give the office a letter that collects works lists, and let the application check step-up."""
+    """Return the `Office`, with a letter that collects works lists and with step-up checks enabled."""
     imported = import_text(LETTER, markdown=True)
     addressee = {"names": {"en": "Ministry"}}
     office.letter = db.run(
@@ -113,6 +113,7 @@ def revise(office, **changes):
 
 
 def manage(office, use_case, **arguments):
+    """Run *use_case* as staff for Acme’s signature request."""
     member_id = office.members["Acme, Inc."]
     return db.run(use_case, office.staff, letter_id=office.letter.id, member_id=member_id, **arguments)
 
@@ -122,7 +123,7 @@ def execute(statement):
 
 
 def go_to_stage(app, office, stage):
-    """Ask for comments, open a vote or carry it, and return a browser in which Jane has entered a code."""
+    """Ask for comments, open a vote or pass it, and return a browser in which Jane has entered a code."""
     circulate(office)
     if stage == "comments":
         return Visitor(app).start_session()
@@ -184,11 +185,11 @@ def test_comment_on_discarded_draft_is_rejected_and_redisplayed(app, letter):
 
 def test_draft_link_without_a_code_reveals_neither_list_nor_comments(app, letter):
     circulate(letter)
-    before = Visitor(app).text
+    initial_text = Visitor(app).text
     jane = Visitor(app).press("Upload your works list").enter_code().upload()
     assert "list of 2 works has been submitted" in jane.text
     jane.press("Add comment", comment="Say which fees.")
-    assert Visitor(app).text == before
+    assert Visitor(app).text == initial_text
 
 
 def test_works_delegate_page_hides_company_answer_and_signing(app, letter):
@@ -333,10 +334,10 @@ def test_expired_link_can_request_replacement_but_stays_expired(app, letter):
 
 
 def test_comment_session_reaches_no_other_company_or_campaign(app, office, request):
-    other = office.letter
+    other_letter = office.letter
     circulate(office)
     jane = go_to_stage(app, request.getfixturevalue("letter"), "comments")
-    for path in (f"/drafts/{other.id}/current", f"/campaigns/{other.campaign_id}/works"):
+    for path in (f"/drafts/{other_letter.id}/current", f"/campaigns/{other_letter.campaign_id}/works"):
         assert jane.open(path).path == "/sign-in"
     link = find_last(YAMADA, r"/sign/[\w-]+")
     assert jane.open(link).path == link

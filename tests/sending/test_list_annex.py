@@ -41,6 +41,7 @@ def submit(office, company, *titles):
 
 
 def check(office, **changes):
+    """Record a check against a published list, with the results in `MATCHES`."""
     db.run(record_check, office.staff, campaign_id=office.letter.campaign_id, matches=MATCHES, **changes)
 
 
@@ -50,6 +51,7 @@ def send(office):
 
 
 def answer(office, signer, title, confirm=True, minutes=0):
+    """Confirm or reject the possible match for *title*."""
     later = replace(signer, at=signer.at + timedelta(minutes=minutes))
     db.run(answer_match, later, campaign_id=office.letter.campaign_id, title=title, confirm=confirm)
 
@@ -65,16 +67,16 @@ def build_record(app, office, view):
 @pytest.mark.integration
 def test_review_offers_annex_after_a_check_and_freezes_the_list_that_it_showed(letter, site):  # noqa: F811
     submit(letter, "Acme, Inc.", "Found", "Late")
-    before = open_review(site)
-    assert 'name="cites_list"' not in before
+    stale_page = open_review(site)
+    assert 'name="cites_list"' not in stale_page
     check(letter)
-    page = press(site, before, 409, send="1")
+    page = press(site, stale_page, 409, send="1")
     page = press(site, page, 200, save_options="1", cites_list="y")
     assert "1 possible match has not been confirmed" in page
     preview = site.client(letter.staff).get(f"/drafts/{letter.letter.id}/preview.pdf").data
     assert "[…] works in the schedule appear in the list “Open Shelf”" in extract_pdf_text(preview)
-    edit = site.get(letter.staff, f"/campaigns/{letter.letter.campaign_id}/edit")
-    assert '<input type="hidden" name="cites_list" value="y">' in edit
+    edit_page = site.get(letter.staff, f"/campaigns/{letter.letter.campaign_id}/edit")
+    assert '<input type="hidden" name="cites_list" value="y">' in edit_page
     press(site, page, 303, send="1", cites_list="y")
     check(letter, name="Another Shelf")
     (view,) = list_rounds(letter)
@@ -103,9 +105,9 @@ def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_mark
     assert jane.sign().page.xpath("//*[@id='list-annex']//li//text()") == ["Found", "Early", "Regretted"]
     jane.press("Confirm and sign")
     answer(letter, acme, "Regretted", confirm=False, minutes=2)
-    record, listed = build_record(app, letter, view)
+    record, schedule = build_record(app, letter, view)
     assert record["published_list"] == PUBLISHED_LIST
-    assert [work.title for work in listed if work.in_published_list] == ["Found", "Early"]
+    assert [work.title for work in schedule if work.in_published_list] == ["Found", "Early"]
 
 
 @pytest.mark.parametrize("owners", [["Acme, Inc."], ["Acme, Inc.", "Delta GmbH"]])
@@ -126,5 +128,5 @@ def test_joint_work_is_marked_only_if_it_counts_for_every_owner(letter, owners):
 
 def test_withheld_company_in_name_of_list_is_reported(app, letter):  # noqa: F811
     check(letter, name="The Delta GmbH catalogue")
-    (found, *_) = find_disclosures(*build_record(app, letter, send(letter)))
-    assert (found.part, found.term) == ("published_list", "Delta GmbH")
+    (disclosure, *_) = find_disclosures(*build_record(app, letter, send(letter)))
+    assert (disclosure.part, disclosure.term) == ("published_list", "Delta GmbH")

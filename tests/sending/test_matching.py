@@ -68,26 +68,26 @@ def test_similar_names_share_a_key(first, second, is_similar):
     assert bool(set(list_similarity_keys(first)) & set(list_similarity_keys(second))) is is_similar
 
 
-def test_only_certain_names_match_and_others_are_questions(office):
-    acme, cloud = office.members["Acme, Inc."], create_member(office, "合同会社雲海")
+def test_equivalent_name_matches_member_and_similar_name_needs_confirmation(office):
+    acme, unkai = office.members["Acme, Inc."], create_member(office, "合同会社雲海")
     for signer, member_id, similar in (
         (signer_for("Acme"), acme, []),
         (signer_for("ACME Incorporated"), acme, []),
         (signer_for("", "legal@acme.example"), acme, []),
         (signer_for("Acme Oy"), None, [acme]),
-        (signer_for("株式会社雲海"), None, [cloud]),
+        (signer_for("株式会社雲海"), None, [unkai]),
         (signer_for("Borealis", "legal@acme.example"), None, [acme]),
         (signer_for("Acme Oy", is_new=True), None, []),
         (signer_for("Acme Oy", member_id=acme), acme, []),
     ):
         (match,) = inspect(office, signer)
-        found = match.member and match.member.id, [member.id for member in match.similar], match.problems
-        assert found == (member_id, similar, ()), signer
+        actual = match.member and match.member.id, [member.id for member in match.similar], match.problems
+        assert actual == (member_id, similar, ()), signer
     with pytest.raises(ValidationError):
         db.read(match_signers, office.staff, office.letter, [signer_for("Acme Oy")])
 
 
-def test_problems_name_their_cell(office):
+def test_signer_errors_name_the_invalid_field(office):
     _, match = inspect(office, signer_for("Fig Ltd"), Signer("Fig Limited", "", "kim@"))
     assert [problem.where for problem in match.problems] == ["company", "name", "email"]
 
@@ -96,13 +96,13 @@ def test_statement_count_does_not_depend_on_list_length(office):
     inspect(office, signer_for("Acme"))
     counts = []
     for length in (1, 200):
-        with count_queries() as counted:
+        with count_queries() as queries:
             inspect(office, signer_for("Acme"), *(signer_for(f"Studio {n}") for n in range(length)))
-        counts.append(counted.statements)
+        counts.append(queries.statements)
     assert counts[0] == counts[1]
 
 
-def test_new_sister_companies_are_separate_members_and_issuers(office):
+def test_new_companies_differing_in_legal_form_become_separate_members_and_issuers(office):
     signers = [signer_for("Fig Ltd"), signer_for("Fig AB")]
     view = office.send(signers, issuers=[inspect(office, *signers)[1].key])
     british, swedish = inspect(office, *signers)
@@ -110,7 +110,7 @@ def test_new_sister_companies_are_separate_members_and_issuers(office):
     assert list_issuer_ids(view.frame) == [swedish.member.id]
 
 
-def test_saved_list_keeps_answer_and_language_for_the_request(office_on_each_database):
+def test_saved_signer_keeps_new_member_choice_and_request_language(office_on_each_database):
     office = office_on_each_database
     signers = (signer_for("Acme Oy", language="ja", is_new=True),)
     db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=signers)
@@ -154,13 +154,13 @@ def test_api_creates_company_as_named_and_reports_similar_member(app, office):
 
 
 def test_add_company_asks_about_similar_member_and_reports_result(site, office):  # noqa: F811
-    status = f"/rounds/{office.send([signer_for('Borealis')]).id}"
+    status_path = f"/rounds/{office.send([signer_for('Borealis')]).id}"
     acme = office.members["Acme, Inc."]
 
     def add(company, code=303, **fields):
         values = {"company": company, "name": "Kim Vale", "email": JANE, **fields}
-        response = site.post(office.staff, f"{status}/signers", code, page=status, **values)
-        return response.text if code == 200 else site.get(office.staff, status)
+        response = site.post(office.staff, f"{status_path}/signers", code, page=status_path, **values)
+        return response.text if code == 200 else site.get(office.staff, status_path)
 
     question = add("Acme Oy", 200)
     assert all(f'value="{value}"' in question for value in ("Acme Oy", JANE, acme, "new"))
@@ -175,11 +175,11 @@ def test_add_company_asks_about_similar_member_and_reports_result(site, office):
 def test_change_signer_reports_other_uses_of_address_before_sending(site, office):  # noqa: F811
     view = office.send()
     path = f"/rounds/{view.id}/signers/{office.members['Acme, Inc.']}"
-    for email, sentence in (
+    for email, warning in (
         ("YAMADA@aozora.example", "is also the signer for 株式会社青空"),
         ("legal@delta.example", "is the contact address of Delta Ltd"),
     ):
-        assert sentence in site.post(office.staff, path, 200, name="Kim Vale", email=email).text
+        assert warning in site.post(office.staff, path, 200, name="Kim Vale", email=email).text
     assert read_mail(email) == []
     site.post(office.staff, path, name="Kim Vale", email=email, checked=email)
     assert len(read_mail(email)) == 1

@@ -27,7 +27,7 @@ def site(app, office):
 
 
 def press(site, page, status, **fields):
-    """Submit the Review page's form."""
+    """Submit the Review page's form, and return the redirect location or the response text."""
     path = re.search(r'action="(/drafts/\w+/review)"', page)[1]
     response = site.client(site.scenario.staff).post(path, data={**read_review_form(page), **fields})
     assert response.status_code == status, response.text[:6000]
@@ -187,11 +187,11 @@ def test_notices_for_pasted_signers_must_be_acknowledged_alongside_upload(site, 
 def test_letter_edited_after_review_must_be_reviewed_again(site, office):
     page = open_review(site)
     office.edit("keep", "raise")
-    again = press(site, page, 409, send="1", message="Thank you.")
-    assert all(text in again for text in ("Review the details again", "raise the fees", "Thank you."))
+    error_page = press(site, page, 409, send="1", message="Thank you.")
+    assert all(text in error_page for text in ("Review the details again", "raise the fees", "Thank you."))
     press(
         site,
-        press(site, again, 422, send="1", deadline=""),
+        press(site, error_page, 422, send="1", deadline=""),
         303,
         circulate="1",
         deadline=read_review_form(page)["deadline"],
@@ -213,12 +213,12 @@ def test_api_sends_letter_idempotently_and_adds_company(app, office):
         headers = {"Authorization": f"Bearer {secrets[scope]}", **({"Idempotency-Key": key} if key else {})}
         return app.test_client().post(f"/api/v1{path}", json=body, headers=headers)
 
-    send, other = Scope.requests_write, Scope.rounds_write
+    send, wrong_scope = Scope.requests_write, Scope.rounds_write
     secrets = {
         scope: db.run(
             tokens.create_token, office.staff, name="CRM", valid_for=timedelta(days=1), scopes=[scope]
         ).secret
-        for scope in (send, other)
+        for scope in (send, wrong_scope)
     }
     signer = {"company": "Acme", "name": "Jane Smith", "email": "jane@acme.example"}
     terms = {
@@ -228,12 +228,12 @@ def test_api_sends_letter_idempotently_and_adds_company(app, office):
     }
     body = {**terms, "markdown": LETTER, "addressee": {"names": {"en": "Ministry"}}}
     body["signers"] = [{**signer, "joint_issuer": True}]
-    assert post(other, "/letters/send", body).status_code == 403
+    assert post(wrong_scope, "/letters/send", body).status_code == 403
     for invalid in (terms, {**terms, "markdown": LETTER}, {**body, "signers": [{**signer, "email": "jane"}]}):
         assert post(send, "/letters/send", invalid).status_code == 422
     first, second = (post(send, "/letters/send", body, "key") for _ in range(2))
-    again = post(send, "/letters/send", {**terms, "letter_id": first.json["letter_id"]})
-    assert (first.status_code, second.json, again.json["id"]) == (201, first.json, first.json["id"])
+    resent = post(send, "/letters/send", {**terms, "letter_id": first.json["letter_id"]})
+    assert (first.status_code, second.json, resent.json["id"]) == (201, first.json, first.json["id"])
     assert first.json["joint_issuers"] == [office.members["Acme, Inc."]]
     finished = post(send, "/letters/send", {**terms, "markdown": FINISHED}).json
     assert finished["assignments"][0] == {"text": "4 May 2026", "part": "date"}
@@ -271,8 +271,8 @@ def test_stale_review_page_redisplays_message_after_letter_was_sent(site, office
 def test_recirculating_unchanged_draft_reports_that_no_emails_were_sent(site, office):
     review = f"/drafts/{office.letter.id}/review"
     assert "Draft circulated" in site.get(office.staff, press(site, open_review(site), 303, circulate="1"))
-    again = press(site, site.get(office.staff, review), 303, circulate="1")
-    assert "no emails were sent" in site.get(office.staff, again)
+    location = press(site, site.get(office.staff, review), 303, circulate="1")
+    assert "no emails were sent" in site.get(office.staff, location)
 
 
 @pytest.mark.parametrize(("origin", "status"), [("http://localhost", 409), ("http://elsewhere.example", 400)])

@@ -1,4 +1,4 @@
-"""The page that shows the parts of an imported letter, and the letter that its labels give."""
+"""The page on which staff label the parts of an imported letter, and the resulting draft."""
 
 import io
 import json
@@ -70,12 +70,12 @@ def upload(text):
     return io.BytesIO(text.encode()), "towpaths.txt"
 
 
-def test_clean_letter_with_typed_recipient_adds_no_step(user):
+def test_plain_letter_with_typed_recipient_skips_parts_page(user):
     assert user.start(303, text=LETTER, addressee="Ministry").response.location.endswith("/signers")
 
 
 @pytest.mark.parametrize("start", ["paste", "upload"])
-def test_changed_labels_decide_text_and_unedited_fields(user, office, start):
+def test_relabelled_parts_update_letter_text_and_fields_not_edited_by_user(user, office, start):
     user.start(start=start, text=FINISHED, file=upload(FINISHED))
     assert [user.fields[name] for name in ("addressee", "subject")] == ["Canal Authority", "Towpath closures"]
     assert "lines were removed" not in user.page
@@ -88,7 +88,7 @@ def test_changed_labels_decide_text_and_unedited_fields(user, office, start):
     assert "Tom Weir" not in user.client.get(user.response.location.replace("signers", "edit")).text
 
 
-def test_typed_recipient_wins_and_does_not_get_the_letters_address(user):
+def test_typed_recipient_overrides_detected_recipient_and_postal_address(user):
     addressee, _text = user.start(text=FINISHED, addressee="Ministry").submit().read_letter()
     assert (addressee["names"], addressee["address"]) == ({"en": "Ministry"}, {"en": []})
 
@@ -98,7 +98,7 @@ def test_corrected_recipient_keeps_the_letters_address(user):
     assert addressee["address"] == {"en": ["7 Lock Street"]}
 
 
-def test_text_becomes_a_statement_only_after_the_page_says_so(user):
+def test_text_without_recipient_becomes_statement_after_notice_or_cleared_field(user):
     assert "issued as a statement" in user.start(text=LETTER).page
     assert "issued as a statement" not in user.start(text=FINISHED).page
     assert "issued as a statement" in user.submit(200, part_3="letterhead", part_4="letterhead").page
@@ -109,8 +109,8 @@ def test_text_becomes_a_statement_only_after_the_page_says_so(user):
 def test_organisation_below_a_person_becomes_the_recipient(user):
     text = FINISHED.replace("Canal Authority", "Ms Ann Reed\nChief Executive\nCanal Authority")
     addressee, _ = user.start(text=text).submit().read_letter()
-    found = [addressee[key]["en"] for key in ("person", "office", "names", "address")]
-    assert found == ["Ms Ann Reed", "Chief Executive", "Canal Authority", ["7 Lock Street"]]
+    actual = [addressee[key]["en"] for key in ("person", "office", "names", "address")]
+    assert actual == ["Ms Ann Reed", "Chief Executive", "Canal Authority", ["7 Lock Street"]]
     assert user.start(text=text).submit(addressee="").read_letter()[0]["person"] is None
 
 
@@ -121,7 +121,7 @@ def test_association_is_not_offered_as_its_own_signer(user):
     assert ("Lapsed Locks Ltd" in companies, name in companies) == (True, False)
 
 
-def test_missing_subject_is_asked_for(user):
+def test_missing_subject_must_be_entered_on_parts_page(user):
     user.start(start="upload", file=upload("Dear Sir,\n\nPlease wait."), addressee="Ministry")
     assert "Enter a subject" in user.submit(422).page
     assert user.submit(subject="Delay").read_letter()[1].startswith("# Delay\n")
@@ -147,12 +147,12 @@ def test_expired_upload_must_be_chosen_again(user):
     assert "Upload it again." in user.page
 
 
-def test_released_client_skips_the_page_and_gets_a_notice(site, office):  # noqa: F811  # the imported fixture
+def test_older_client_skips_parts_page_and_editor_shows_import_notice(site, office):  # noqa: F811  # the imported fixture
     signers = site.post(office.staff, NEW, addressee="Ministry", text=FINISHED).location
     assert "<q>4 May 2026</q>" in site.get(office.staff, signers.replace("signers", "edit"))
 
 
-def test_file_that_replaces_a_draft_goes_through_the_page(user, office):
+def test_file_imported_into_existing_draft_is_reviewed_on_parts_page(user, office):
     user.start(path=f"/drafts/{office.letter.id}/edit", file=upload(FINISHED), **{"import": "review"})
     text = user.submit(200, part_1="reference").fields["text_en"]
     assert ("4 May 2026 {.reference}" in text, "Tom Weir" in text) == (True, False)
@@ -192,8 +192,8 @@ def test_imported_images_are_stored_with_the_draft(app, office):
     ],
 )  # fmt: skip
 def test_inside_address_is_split_into_name_address_and_further_recipients(head, name, address, others):
-    found = detect_addressee(import_text(f"{head}\n\n{LETTER.replace('# ', 'Re: ')}"))
-    assert ([*found["names"].values()], found["address"]["en"], found["recipients"]) == (
+    addressee = detect_addressee(import_text(f"{head}\n\n{LETTER.replace('# ', 'Re: ')}"))
+    assert ([*addressee["names"].values()], addressee["address"]["en"], addressee["recipients"]) == (
         [name],
         address,
         others,

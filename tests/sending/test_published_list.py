@@ -66,8 +66,8 @@ class Site:
             scope = {**holder.scope, "submission_id": previous.id}
             db.run(works.return_submission, self.office.staff, **scope, reason="Incomplete.")
         db.run(works.replace_rows, holder.act, **holder.scope, rows=rows)
-        shown = db.read(works.get_works_list, holder.act, **holder.scope).version
-        db.run(works.submit_list, holder.act, **holder.scope, consent="public", shown=shown)
+        version = db.read(works.get_works_list, holder.act, **holder.scope).version
+        db.run(works.submit_list, holder.act, **holder.scope, consent="public", shown=version)
 
     def upload(self, data):
         file = io.BytesIO(data), "list.csv"
@@ -109,8 +109,8 @@ def test_member_sees_and_exports_only_its_own_results(site):
 def test_signer_confirms_possible_match_from_emailed_link(app, office, tmp_path, for_comments):
     site = Site(app, office, for_comments=for_comments)
     emails = [email.message_from_bytes(path.read_bytes(), policy=default) for path in tmp_path.rglob("*.eml")]
-    (sent,) = (item for item in emails if JANE in item["To"] and "published list" in item["Subject"])
-    text = " ".join(sent.get_body(("plain",)).get_content().split())
+    (message,) = (item for item in emails if JANE in item["To"] and "published list" in item["Subject"])
+    text = " ".join(message.get_body(("plain",)).get_content().split())
     token = re.search(r"/sign/([\w-]+)", text)[1]
     assert "1 work in your company’s list may appear in “Open Shelf”" in text
     assert 'name="task" value="matches"' in site.app.test_client().get(f"/sign/{token}").text
@@ -173,7 +173,7 @@ def test_unusable_list_is_rejected_and_typed_values_are_kept(site):
     assert f'<form method="get" action="{site.path}"' in response.text
 
 
-def test_statements_do_not_grow_with_the_works(site):
+def test_sql_statement_count_does_not_depend_on_number_of_works(site):
     def count_statements(size):
         site.submit(site.yui, *(replace(FERRY, published=str(1900 + n)) for n in range(size)))
         site.app.extensions["rensho-worker"]().drain()

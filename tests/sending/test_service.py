@@ -126,12 +126,12 @@ def test_roll_includes_invited_members_and_excludes_those_that_left(office):
 
 
 def test_sending_or_circulating_at_strict_assurance_needs_step_up(office):
-    unproven = replace(office.staff, proof=None)
+    no_step_up = replace(office.staff, proof=None)
     with pytest.raises(StepUpRequiredError):
-        office.send(act=unproven, strict=True)
+        office.send(act=no_step_up, strict=True)
     arguments = {"letter_id": office.letter.id, "signers": parse_signers(LINES)[0], "strict": True}
     with pytest.raises(StepUpRequiredError):
-        db.run(sending.circulate_letter, unproven, **arguments)
+        db.run(sending.circulate_letter, no_step_up, **arguments)
     db.run(sending.circulate_letter, office.staff, **arguments)
     assert (list_mail(office), office.column("SELECT id FROM round")) == (["invitation"] * 2, [])
     assert get_assurance(office.send(strict=True).frame) == "strict"

@@ -53,6 +53,7 @@ class Visitor:
         return self.response.text
 
     def ask(self, status=200, **changes):
+        """Submit a request to sign, with `DETAILS` as the defaults."""
         return self.submit(status, **{**DETAILS, **changes})
 
     def confirm(self, status=200):
@@ -134,13 +135,13 @@ def test_changing_the_answer_updates_the_request_and_keeps_its_logo(app, office)
     assert office.column("SELECT location FROM sign_on_request WHERE logo LIKE '%width%'") == ["Nelson"]
 
 
-def test_pages_are_not_indexed_and_hide_their_url(visitor):
+def test_sign_on_page_sets_noindex_and_restrictive_referrer_policy(visitor):
     assert visitor.response.headers["X-Robots-Tag"] == "noindex, nofollow"
     assert visitor.response.headers["Referrer-Policy"] in {"no-referrer", "strict-origin"}
 
 
 @pytest.mark.parametrize("change", [links.close_link, links.replace_link])
-def test_closed_or_replaced_link_looks_unknown_and_confirms_nothing(app, office, path, visitor, change):
+def test_closed_or_replaced_link_returns_404_and_confirms_nothing(app, office, path, visitor, change):
     visitor.ask()
     db.run(change, office.staff, letter_id=office.letter.id)
     assert "Mere Parata" in visitor.confirm(404)
@@ -169,7 +170,7 @@ def test_requests_are_rate_limited(app, office, path, monkeypatch, kind, email, 
         Visitor(app, path, "192.0.2.3").ask(email="third@tide.example")
 
 
-def test_full_queue_takes_no_more_requests_or_confirmations(app, office, path, monkeypatch):
+def test_full_queue_rejects_new_requests_and_confirmations(app, office, path, monkeypatch):
     monkeypatch.setattr(requests, "MAX_PENDING", 1)
     first, second = Visitor(app, path), Visitor(app, path)
     second.ask(email="other@tide.example")
@@ -180,7 +181,7 @@ def test_full_queue_takes_no_more_requests_or_confirmations(app, office, path, m
     assert list_states(office) == ["pending", "unconfirmed"]
 
 
-def test_wrong_codes_are_rate_limited(visitor, office):
+def test_wrong_codes_are_rejected_and_counted_towards_rate_limit(visitor, office):
     visitor.ask()
     for _ in range(5):
         assert "The code is incorrect" in visitor.submit(422, email_code="wrong")
@@ -234,14 +235,14 @@ def test_unconfirmed_requests_expire_after_a_day_and_rejected_ones_after_retenti
 def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app, office, path, visitor):
     visitor.ask()
     visitor.confirm()
-    late = Visitor(app, path)
-    late.ask(email="late@tide.example")
+    late_visitor = Visitor(app, path)
+    late_visitor.ask(email="late@tide.example")
     office.edit("keep", "never raise")
     office.send(note="Stronger.")
     (email,) = read_emails("signoffs/sign_on_lapsed")
     assert path in email
     assert path in visitor.client.get(visitor.response.request.path).text
-    page = late.confirm(409)
+    page = late_visitor.confirm(409)
     assert all(text in page for text in ("never raise", "late@tide.example"))
     assert list_states(office) == ["lapsed", "unconfirmed"]
 

@@ -51,7 +51,7 @@ def test_lapsed_request_is_not_offered_a_link_that_the_revision_closes(site, off
     assert "/sign-on/" not in email
 
 
-def test_open_link_says_only_that_signing_is_not_open_after_it_ends(site, office):  # noqa: F811
+def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(site, office):  # noqa: F811
     round_id = send_with_link_only(site, office).rpartition("/")[2]
     db.run(signoffs.cancel_round, office.staff, round_id=round_id, reason="Second thoughts.")
     page = Visitor(site.app, get_link(office).path).response.text
@@ -59,7 +59,7 @@ def test_open_link_says_only_that_signing_is_not_open_after_it_ends(site, office
     assert not any(text in page for text in ("Second thoughts.", "keep the fees"))
 
 
-def test_link_is_not_available_at_strict(site, office):  # noqa: F811
+def test_sign_on_link_is_rejected_at_strict_assurance(site, office):  # noqa: F811
     page = press(site, open_review(site), 409, send="1", sign_on="y", strict="y", eligibility="Ports only.")
     assert all(text in page for text in ("not available at the “Strict”", "Ports only."))
     assert not office.column("SELECT id FROM round")
@@ -82,7 +82,7 @@ def test_letter_without_invited_signers_has_a_preview(site, office):  # noqa: F8
     assert site.client(office.staff).get(f"/drafts/{office.letter.id}/preview.pdf").data.startswith(b"%PDF")
 
 
-def test_status_changes_replaces_and_closes_link(site, office):  # noqa: F811
+def test_status_page_edits_replaces_and_closes_sign_on_link(site, office):  # noqa: F811
     status = f"/rounds/{office.send().id}"
 
     def post(expected=303, **fields):

@@ -28,7 +28,7 @@ from tests.support.sessions import client_for
 
 
 class Desk:
-    """A letter that is out for signature with an open link."""
+    """Staff actions on a letter that is out for signature with an open sign-on link."""
 
     def __init__(self, office):
         self.office, self.staff = office, office.staff
@@ -62,7 +62,7 @@ class Desk:
 
     @property
     def supporters(self):
-        return [one.line.names["en"] for one in self.queue.supporters]
+        return [supporter.line.names["en"] for supporter in self.queue.supporters]
 
     def accept(self, ids):
         return self.run(review.accept_requests, request_ids=ids)
@@ -88,8 +88,8 @@ class Desk:
     def read_email(self, app, address):
         deliver_due(self.staff.at + timedelta(minutes=1))
         paths = app.extensions["rensho-settings"].outbox_dir.glob("*.eml")
-        (found,) = (message for message in map(read_inbox_message, paths) if address in message.to)
-        return found
+        (email,) = (message for message in map(read_inbox_message, paths) if address in message.to)
+        return email
 
 
 @pytest.fixture
@@ -105,13 +105,13 @@ def test_free_mail_is_recognised_by_provider(domain, expected):
     assert is_free_mail(f"pat@{domain}") is expected
 
 
-def test_requests_are_flagged(desk):
+def test_requests_are_flagged_as_duplicate_member_free_mail_or_outdated(desk):
     desk.accept(desk.ask("Tidewater Society"))
     desk.ask("Plain Guild", "Lantern Writers", "Lantern Writer Ltd", "Tidewater Society Ltd", "ACME")
     desk.ask("Free Press", email="pat@gmail.example")
     desk.ask("Subsidiary", email="pat@acme.example")
     desk.ask("Old News", revision_digest="sha256:" + "0" * 64)
-    assert {one.answer.organisation: one.flags for one in desk.queue.requests} == {
+    assert {item.answer.organisation: item.flags for item in desk.queue.requests} == {
         "Plain Guild": [],
         "Lantern Writers": ["duplicate"],
         "Lantern Writer Ltd": ["duplicate"],
@@ -123,7 +123,7 @@ def test_requests_are_flagged(desk):
     }
 
 
-def test_organisation_is_accepted_once_and_never_beside_the_same_member(desk):
+def test_accepting_skips_duplicate_member_and_outdated_requests(desk):
     first, *others = desk.ask("Nova", "NOVA Ltd", "Acme Incorporated")
     others += desk.ask("Old News", revision_digest="sha256:" + "0" * 64)
     assert desk.accept([first, *others]) == review.Outcome([first], others)
@@ -174,7 +174,7 @@ def test_rejection_repeats_nothing_that_the_visitor_typed(app, desk):
         assert typed not in f"{page}{email.text}{stored}"
 
 
-def test_request_stands_only_for_an_unanswered_member_on_the_roll(app, desk):
+def test_request_is_accepted_as_member_answer_only_for_unanswered_member_on_roll(app, desk):
     (first,), (second, delta) = desk.ask("Acme", email="pat@other.example"), desk.ask("Acme", "Delta GmbH")
     acme = desk.office.members["Acme, Inc."]
     assert "Accept as the answer of Acme, Inc." in desk.status(app)
@@ -201,7 +201,7 @@ def test_staff_see_the_logo_of_a_pending_request(app, desk):
 
 @pytest.mark.integration
 def test_requests_survive_closing_and_join_a_supplement_after_issue(app, desk):
-    early, late, again = desk.ask("Nova", "Tidewater", "Nova Ltd")
+    early, late, duplicate = desk.ask("Nova", "Tidewater", "Nova Ltd")
     desk.close()
     assert "before an officer countersigns" in desk.status(app)
     page = desk.post(app, request=early)
@@ -213,7 +213,7 @@ def test_requests_survive_closing_and_join_a_supplement_after_issue(app, desk):
     with pytest.raises(Conflict, match="afterwards as late signers"):
         desk.accept([late])
     scenario.seal_letter(desk.staff, desk.round.letter_id, app.extensions["rensho-house"])
-    page = desk.post(app, request=[late, again])
+    page = desk.post(app, request=[late, duplicate])
     assert desk.supporters == ["Nova", "Tidewater"]
     assert page.count("Not added yet") == 1
     assert f"/rounds/{desk.queue.gathering.id}" in page
@@ -226,17 +226,17 @@ def test_requests_stay_pending_while_the_letter_is_not_out_for_signature(app, de
     assert desk.supporters == []
 
 
-def test_api_lists_accepts_and_rejects(desk):
+def test_api_lists_accepts_and_rejects_sign_on_requests(desk):
     nova, free = *desk.ask("Nova"), *desk.ask("Free Press", email="pat@gmail.example")
-    listed = desk.run(api.list_sign_on_requests, paging=Paging()).items
-    assert [(one.id, one.flags) for one in listed] == [(nova, []), (free, ["free_mail"])]
+    items = desk.run(api.list_sign_on_requests, paging=Paging()).items
+    assert [(item.id, item.flags) for item in items] == [(nova, []), (free, ["free_mail"])]
     for operation, key in ((api.accept_sign_on_requests, nova), (api.reject_sign_on_requests, free)):
         assert desk.run(operation, body=api.SignOnSelection(request_ids=[key])).decided == [key]
     assert (desk.supporters, desk.queue.requests) == (["Nova"], [])
 
 
 @pytest.mark.parametrize("size", [60, pytest.param(2_000, marks=pytest.mark.integration)])
-def test_statements_do_not_grow_with_the_number_of_requests(app, desk, size):
+def test_sql_statement_count_does_not_depend_on_number_of_requests(app, desk, size):
     def count_statements(count):
         desk.ask(*(f"Guild {count} of {n:04}" for n in range(count)))
         unwanted = desk.ask(*["Twin"] * count)

@@ -73,7 +73,7 @@ def test_list_markers_and_dashes_are_not_part_of_the_values(line):
     assert (rows, parsed.needs_preview) == ([IDA], False)
 
 
-def test_number_in_one_company_name_is_kept():
+def test_leading_number_in_one_company_name_is_not_a_list_marker():
     _, rows = read("1. FC Tal, Bo Lind, bo@tal.example\n" + ", ".join(IDA))
     assert rows[0][0] == "1. FC Tal"
 
@@ -105,7 +105,7 @@ def test_contact_name_is_not_paired_with_signer_address():
     assert (rows, parsed.signers) == ([("Otter", "", "ida@otter.example")], ())
 
 
-def test_person_above_the_headings_selects_the_signer():
+def test_group_heading_above_column_headings_selects_signer_columns():
     text = ",Contact,,Signatory,\nCompany,Name,Email,Name,Email\n{0},{clerk},{1},{2}"
     assert read(text.format(*IDA, clerk=CLERK).encode())[1] == [IDA]
 

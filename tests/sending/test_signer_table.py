@@ -48,11 +48,11 @@ def upload(text):
     return io.BytesIO(text.encode()), "signers.csv"
 
 
-def test_list_of_known_members_adds_no_step(user):
+def test_list_of_known_members_goes_straight_to_review(user):
     assert user.send(303, lines=ACME).response.location.endswith("/review")
 
 
-def test_released_client_that_echoes_hidden_fields_replaces_list_at_once(user):
+def test_older_client_that_echoes_hidden_fields_replaces_list_without_preview(user):
     user.send(303, lines=ACME).reopen()
     user.submit(303, lines=YUHI)
     assert [signer.company for signer in user.saved] == ["Yuhi Ltd"]

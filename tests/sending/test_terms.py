@@ -81,11 +81,11 @@ def test_open_vote_page_defaults_to_terms_of_previous_round(site, office):  # no
 
 
 def test_stale_review_page_does_not_revert_terms_chosen_since(site, office):  # noqa: F811
-    older = open_review(site)
-    press(site, older, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
+    stale = open_review(site)
+    press(site, stale, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
     office.edit("keep", "never raise")
-    shown = html.unescape(read_review_form(older)["shown"][0])
-    error_page = press(site, older, 409, send="1", shown=shown, visibility="counts")
+    digest = html.unescape(read_review_form(stale)["shown"][0])
+    error_page = press(site, stale, 409, send="1", shown=digest, visibility="counts")
     press(site, error_page, 303, send="1", note="Stronger.")
     second, first = list_rounds(office)
     assert (second.rule, second.frame["presentation"]) == (first.rule, first.frame["presentation"])

@@ -80,8 +80,8 @@ def test_api_reports_typed_signatories_or_rejects_them_on_request(app, office, r
 
 def test_summary_before_countersigning_quotes_typed_signatories(app, office):
     type_signatories(office)
-    house = app.extensions["rensho-house"]
-    findings = db.read(preflight.check_round, office.staff, round_id=office.send().id, house=house)
+    installation = app.extensions["rensho-house"]
+    findings = db.read(preflight.check_round, office.staff, round_id=office.send().id, house=installation)
     (finding,) = (finding for finding in findings if finding.code == "typed_signatories")
     assert NAME in str(finding.message)
     assert not finding.blocking

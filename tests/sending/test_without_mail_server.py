@@ -47,7 +47,7 @@ def test_every_signer_gets_one_request_after_a_server_is_entered(app, office, re
     assert not app.extensions["rensho-settings"].outbox_dir.exists()
 
     later = office.staff.at + timedelta(days=6)
-    enter_server(app, free_port())  # A mistake at the first try loses nothing.
+    enter_server(app, free_port())  # Entering a wrong port first loses no email.
     run_worker(later)
     enter_server(app, relay.port)
     run_worker(later + timedelta(minutes=1))
@@ -68,13 +68,13 @@ def test_expired_requests_invitations_and_codes_are_not_sent(app, office, relay)
 
 
 def test_review_warns_when_requests_would_wait(app, office):
-    def warn():
+    def get_warnings():
         terms = RoundTerms(office.staff.at + timedelta(days=7))
         arguments = {"review": office.review(), "rule": "1", "terms": terms, "mail": mailer.refresh_mailer()}
         return str([str(check) for check in db.read(sending.check_review, office.staff, **arguments)])
 
-    assert "stay queued" in warn()
+    assert "stay queued" in get_warnings()
     enter_server(app, 25, RENSHO_MAIL_DAILY_LIMIT="1")
-    assert "daily limit" in warn()
+    assert "daily limit" in get_warnings()
     enter_server(app, 25, RENSHO_MAIL_DAILY_LIMIT="2")
-    assert "email server" not in warn()
+    assert "email server" not in get_warnings()

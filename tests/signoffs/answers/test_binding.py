@@ -151,10 +151,10 @@ def test_leaving_campaign_and_opening_round_lock_same_campaign_row(scenario, mon
     )
     scenario.open()
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
-    me = replace(
+    manager = replace(
         scenario.signatories[scenario.member_ids[0]], roles=frozenset({Role.signatory, Role.manager})
     )
-    db.run(signoffs.leave_campaign, me, campaign_id=scenario.campaign_id)
+    db.run(signoffs.leave_campaign, manager, campaign_id=scenario.campaign_id)
     assert locked_ids == [scenario.campaign_id] * 2
 
 
@@ -173,9 +173,9 @@ def test_lifting_reservation_requires_digest_of_latest_reply(scenario):
 
     first = answer("We make it softer.")
     second = answer("We leave it as it is.")
-    for shown in (reservation.digest, first.digest, ""):
+    for digest in (reservation.digest, first.digest, ""):
         with pytest.raises(StaleDataError, match="reply has changed"):
-            db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=shown)
+            db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=digest)
     lifted = db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=second.digest)
     assert lifted.state == "lifted"
 
@@ -247,8 +247,8 @@ def test_rule_description_hides_other_members_names_from_member(scenario):
             assert expected in text
             assert [m for m in range(3) if m != n and f"Company {m}" in text] == []
             assert not any(member_id in text for member_id in ids)
-    staff = str(db.read(signoffs.get_round, scenario.staff, **arguments).rule_sentence)
-    assert "Company 0, Inc. and Company 1, Inc." in staff
+    staff_text = str(db.read(signoffs.get_round, scenario.staff, **arguments).rule_sentence)
+    assert "Company 0, Inc. and Company 1, Inc." in staff_text
 
 
 # --- Pages ---
@@ -258,15 +258,15 @@ def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F
     from tests.signoffs.scenario import make_submission
 
     round_id = open_vote(site)
-    path, member = f"/rounds/{round_id}/sign", site.member(0)
-    old = re.search(r'name="submission"[^>]*value="([^"]*)"', site.get(member, path)).group(1)
+    path, signer = f"/rounds/{round_id}/sign", site.member(0)
+    digest = re.search(r'name="submission"[^>]*value="([^"]*)"', site.get(signer, path)).group(1)
     restore_step_up(site.app)
-    redisplayed = site.post(member, path, 422, **SIGN, password="wrong password").get_data(as_text=True)
+    redisplayed = site.post(signer, path, 422, **SIGN, password="wrong password").get_data(as_text=True)
     assert re.search(
         r'<input checked[^>]*name="naming"', redisplayed
     )  # Nothing changed, so the input is kept.
-    site.scenario.submissions[member.member_id] = make_submission(9, 2)
-    page = site.post(member, path, 422, **SIGN, submission=old, password="wrong").get_data(as_text=True)
+    site.scenario.submissions[signer.member_id] = make_submission(9, 2)
+    page = site.post(signer, path, 422, **SIGN, submission=digest, password="wrong").get_data(as_text=True)
     assert "Your works list has changed. Check it before answering." in page
     assert not db.read(
         lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.scenario.staff
@@ -297,19 +297,19 @@ def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp
 
 
 def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # noqa: F811
-    round_id, staff, member = open_vote(site), site.scenario.staff, site.member(0)
-    sign = f"/rounds/{round_id}/sign"
+    round_id, staff, signer = open_vote(site), site.scenario.staff, site.member(0)
+    sign_path = f"/rounds/{round_id}/sign"
     choice = {**SIGN, "decision": "approve_with_reservation", "section": "law", "reservation": "Softer."}
-    site.post(member, sign, **choice)
+    site.post(signer, sign_path, **choice)
     current = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), staff)
-    reservation = current[member.member_id].reservation
+    reservation = current[signer.member_id].reservation
     path = f"/rounds/{round_id}/reservations/{reservation.id}/lift"
-    old = re.search(r'name="shown"[^>]*value="([^"]*)"', site.get(member, path)).group(1)
+    old_digest = re.search(r'name="shown"[^>]*value="([^"]*)"', site.get(signer, path)).group(1)
     db.run(signoffs.answer_reservation, staff, reservation_id=reservation.id, answer="We leave it.")
-    page = site.post(member, path, 422, shown=old).get_data(as_text=True)
+    page = site.post(signer, path, 422, shown=old_digest).get_data(as_text=True)
     assert page.count("reply has changed. Read the updated reply.") == 1
     assert "We leave it." in page
-    site.post(member, path)
+    site.post(signer, path)
 
 
 def test_abandon_button_discards_letter_with_open_vote(site):  # noqa: F811

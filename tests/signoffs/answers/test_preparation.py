@@ -61,9 +61,9 @@ def test_prepared_answer_is_stored_but_not_counted(voting):
     assert prepared.person_name == "Clerk"
     assert db.read(lambda s, act: signoffs.current_signoffs(s, voting.round.id, act.at), voting.staff) == {}
     assert get_latest_prepared(voting, 1) is None
-    again = prepare(voting, clerk, "decline", reason="Not  ours.")
-    assert get_latest_prepared(voting) == again
-    assert again.content == {
+    replacement = prepare(voting, clerk, "decline", reason="Not  ours.")
+    assert get_latest_prepared(voting) == replacement
+    assert replacement.content == {
         "decision": "decline",
         "consents": None,
         "reason": "Not ours.",

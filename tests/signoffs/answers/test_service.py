@@ -50,13 +50,13 @@ def test_reusing_idempotency_key_with_different_answer_is_rejected(scenario):
     key = new_id()
     first = scenario.sign(0, key=key)
     assert scenario.sign(0, key=key) == first
-    for other, more in (
+    for decision, fields in (
         ("decline", {"reason": "No."}),
         ("approve_with_reservation", {"reservation": RESERVATION}),
         ("approve", {"consents": {**first.signoff.consents.as_json(), "naming": "unnamed"}}),
     ):
         with pytest.raises(StaleDataError, match="already been submitted with a different answer"):
-            scenario.sign(0, other, key=key, **more)
+            scenario.sign(0, decision, key=key, **fields)
     key = new_id()
     reserved = scenario.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION)
     assert scenario.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION) == reserved
@@ -123,9 +123,9 @@ def test_reservation_cannot_be_lifted_or_answered_after_countersigning(scenario)
     scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     assert scenario.now().can_resolve_reservations
     scenario.countersign()
-    for act in (lambda: lift(scenario, 2, reservation), lambda: reply(scenario, reservation, "Again.")):
+    for attempt in (lambda: lift(scenario, 2, reservation), lambda: reply(scenario, reservation, "Again.")):
         with pytest.raises(Conflict, match="Signing has ended"):
-            act()
+            attempt()
 
 
 def test_reservation_cannot_be_answered_after_vote_lapses(scenario):

@@ -191,13 +191,13 @@ def test_reworded_subject_is_flagged_but_not_rejected():
 def test_structure_deadline_and_prevailing_language_changes_are_rejected():
     old = make_letter()
     section = old.sections["en"][0]
-    more = {
+    longer = {
         code: (replace(section, blocks=(*section.blocks, Block("p2", BlockKind.paragraph, "More."))),)
         for code in old.languages
     }
     for new in (
         replace(old, prevails="ja"),
-        replace(old, sections=more),
+        replace(old, sections=longer),
         make_letter(kind=BlockKind.demand, number=1),
     ):
         assert any(
@@ -242,10 +242,10 @@ def test_adding_or_removing_english_negation_anywhere_is_rejected(passage, data)
     index = data.draw(st.integers(0, len(words)))
     word = data.draw(st.sampled_from(["not", "no", "never", "without", "nor", "cannot", "unless"]))
     assume(word not in ([*words, ""])[index] + (["", *words])[index])  # "not not" is a word typed twice
-    other = replace_block_text(
+    negated = replace_block_text(
         document, language, section, block, " ".join([*words[:index], word, *words[index:]])
     )
-    for old, new in ((document, other), (other, document)):
+    for old, new in ((document, negated), (negated, document)):
         assert any(change.refused for change in find_flagged_changes(old, new, NAMES))
 
 
@@ -254,10 +254,10 @@ def test_adding_or_removing_japanese_negation_anywhere_is_flagged(passage, data)
     document, language, section, block = passage
     index = data.draw(st.integers(0, len(block.text)))
     word = data.draw(st.sampled_from(["ない", "ず", "ぬ", "なく", "不", "非", "未", "無", "以外"]))
-    other = replace_block_text(
+    negated = replace_block_text(
         document, language, section, block, block.text[:index] + word + block.text[index:]
     )
-    for old, new in ((document, other), (other, document)):
+    for old, new in ((document, negated), (negated, document)):
         assert find_flagged_changes(old, new, NAMES)
 
 
@@ -299,11 +299,11 @@ def test_changing_any_character_in_name_is_flagged(passage, data):
     document, language, section, block, name = passage
     index = data.draw(st.integers(0, len(name) - 1))
     replacement = data.draw(st.text(st.characters(categories=["Ll", "Lu"], codec="ascii"), max_size=2))
-    other = name[:index] + replacement + name[index + 1 :]
-    assume(other != name)
-    new = replace_block_text(document, language, section, block, block.text.replace(name, other, 1))
+    misspelt = name[:index] + replacement + name[index + 1 :]
+    assume(misspelt != name)
+    new = replace_block_text(document, language, section, block, block.text.replace(name, misspelt, 1))
     assert find_flagged_changes(document, new, NAMES)
-    if other.replace(" ", "") != name.replace(" ", ""):
+    if misspelt.replace(" ", "") != name.replace(" ", ""):
         assert find_flagged_changes(document, new), "must be flagged even without the list of names"
 
 

@@ -175,17 +175,17 @@ def test_objection_is_accepted_only_until_objection_period_ends(corrected):
 
 
 def test_member_in_objection_period_is_not_reminded(corrected):
-    waits, stale, silent = corrected.member_ids
+    pending_id, stale_id, silent_id = corrected.member_ids
     waiting = db.read(
         lambda session, _act: signoffs.get_pending_approvals(session, corrected.round.id, AT), corrected.staff
     )
-    assert list(waiting) == [waits]
+    assert list(waiting) == [pending_id]
     board = db.read(get_campaign_board, corrected.staff, corrected.round.campaign_id)
     lines = {line.member_id: line for line in board.lines}
-    assert lines[waits].progress is MemberProgress.waiting
-    assert [member_id for member_id in (waits, stale, silent) if lines[member_id].is_missing] == [
-        stale,
-        silent,
+    assert lines[pending_id].progress is MemberProgress.waiting
+    assert [member_id for member_id in (pending_id, stale_id, silent_id) if lines[member_id].is_missing] == [
+        stale_id,
+        silent_id,
     ]
     result = db.run(
         reminders.send_manual_reminder_batch,
@@ -344,7 +344,7 @@ def test_concurrent_objection_and_close_cannot_both_succeed(scenario):
 def test_concurrent_confirmations_and_signoffs_apply_correction_once(scenario):
     """Each answer is either bound to the earlier text or rejected as stale."""
     scenario.open("1/3")
-    correction, colleague, shown = (
+    correction, colleague, old_digest = (
         propose(scenario),
         add_second_staff_user(scenario),
         scenario.round.revision_digest,
@@ -356,8 +356,8 @@ def test_concurrent_confirmations_and_signoffs_apply_correction_once(scenario):
     assert results[0] == results[1]
     (amendment,) = scenario.now().amendments
     for answer in results[2:]:
-        assert isinstance(answer, StaleDataError) or answer.signoff.text == shown
-    assert amendment.before_digest == shown
+        assert isinstance(answer, StaleDataError) or answer.signoff.text == old_digest
+    assert amendment.before_digest == old_digest
     assert count_approvals(scenario, WINDOW_END) == sum(
         not isinstance(answer, Exception) for answer in results[2:]
     )
