@@ -73,7 +73,7 @@ def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser
     other_browser = Browser(app)
     other_browser.sign_in(EMAIL, PASSWORD)
     browser.get("/account/email")
-    browser.post("/account/email", 422, email=OTHER)  # without a proof
+    browser.post("/account/email", 422, email=OTHER)  # without step-up authentication
     assert list_identity_mails() == []
     link = request_email_change(browser)
     assert {(mail.to, mail.template) for mail in list_identity_mails()} == {
@@ -217,7 +217,7 @@ def test_sign_in_from_new_ip_or_browser_sends_notification(app, user):
     firefox = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
     newer = firefox.replace("140.0", "141.0")
     iphone = "Mozilla/5.0 (iPhone; CPU iPhone OS 19_0 like Mac OS X) AppleWebKit/605.1.15 Version/19.0 Mobile/15E148 Safari/604.1"
-    assert sign_in_from("192.0.2.7", firefox) == []  # the very first
+    assert sign_in_from("192.0.2.7", firefox) == []  # the first sign-in
     assert sign_in_from("192.0.2.7", newer) == []  # the same browser, a version later
     assert len(sign_in_from("203.0.113.9", firefox)) == 1
     assert len(sign_in_from("203.0.113.9", firefox)) == 1
@@ -276,13 +276,13 @@ def _newest_link(browser) -> str:
     return next(mail.link for mail in reversed(list_identity_mails()) if mail.link)
 
 
-# --- account enumeration --------------------------- ----------------------------------------------
+# --- account enumeration --------------------------------------------------------------------------
 
 
 @pytest.mark.hostile("invitation")
 def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
     """Inviting an address that has an account at another company looks like inviting any other."""
-    small_app(tmp_path)  # the mailer
+    small_app(tmp_path)  # Configures the mailer.
     member = make_member("b", "Kaze Ltd.", "", "")
     boss = make_account("boss@kaze.example", "Boss")
     act = make_actor(Role.manager, person_id=boss.id, member_id=member.id)

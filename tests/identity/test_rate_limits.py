@@ -36,6 +36,7 @@ LIMIT = RateLimit("t", ("a",), free=3)
 
 
 def attempt(at=AT, limit=LIMIT) -> bool:
+    """Count an attempt and return whether it is allowed."""
     try:
         db.run(rate_limits.count_attempt, system_actor(at), limits=(limit,))
     except RateLimitExceeded:
@@ -84,7 +85,7 @@ def test_successful_attempts_do_not_count_against_wider_limit(database):
 def test_signing_in_to_own_account_does_not_refund_failed_guesses(database):
     """A successful sign-in refunds only its own attempt."""
     wide = RateLimit("wide", ("x",), free=3)
-    at, wrong = AT, 0
+    at, failed_guesses = AT, 0
     for number in range(40):
         try:
             if number % 2:
@@ -100,10 +101,10 @@ def test_signing_in_to_own_account_does_not_refund_failed_guesses(database):
                     system_actor(at),
                     limits=(RateLimit("t", (str(number),), 3), wide),
                 )
-                wrong += 1
+                failed_guesses += 1
         except RateLimitExceeded:
             continue
-    assert wrong == 3
+    assert failed_guesses == 3
 
 
 def test_concurrent_attempts_cannot_exceed_rate_limit(database):
@@ -151,10 +152,11 @@ def test_rate_limit_keys_hide_account_and_are_unambiguous():
     assert RateLimit("t", ("a", "b"), 1).key != RateLimit("t", ("ab",), 1).key
 
 
-# --- the table ------------------------------------------------------------------------------------
+# --- named limits ---------------------------------------------------------------------------------
 
 
 def attempt_named_limit(name, address="192.0.2.7", at=AT, **parts):
+    """Count an attempt against ``LIMITS[name]``. Return the wait if it is rejected, or else None."""
     limits = get_rate_limits(name, make_actor(at=at, address=address), **parts)
     try:
         db.run(rate_limits.count_attempt, system_actor(at), limits=limits)
@@ -301,7 +303,7 @@ def test_rate_limit_is_shared_across_processes_and_restarts(database):
             env={**os.environ, "PYTHONPATH": str(ROOT)},
         )
 
-    both = [start_process(), start_process()]
-    assert sum(int(process.communicate(timeout=120)[0]) for process in both) == 3
+    processes = [start_process(), start_process()]
+    assert sum(int(process.communicate(timeout=120)[0]) for process in processes) == 3
     assert int(start_process().communicate(timeout=120)[0]) == 0
     assert not attempt()

@@ -47,7 +47,7 @@ def test_open_form_can_be_submitted_during_secret_rotation(database, tmp_path):
         client.set_cookie(*cookie.split("=", 1))
         return client.post("/reset", data={"csrf_token": token, "email": "aya@mizuki.example"}).status_code
 
-    assert submit_form(with_secrets(app, SECRET, NEW)) == 303  # a node that will be changed next
+    assert submit_form(with_secrets(app, SECRET, NEW)) == 303  # a node that still signs with the old key
     assert submit_form(with_secrets(app, NEW, SECRET)) == 303
     assert submit_form(with_secrets(app, NEW, "")) == 400
 
@@ -63,8 +63,8 @@ def test_generated_seal_key_is_reencrypted_with_new_secret(database, tmp_path):
 @pytest.fixture
 def person_with_secrets(database):
     """Store a TOTP secret and a message secret under the old key, and return the person's ID."""
-    old = mailer.get_mailer()
-    mailer.configure_mailer(replace(old, secret_key=SECRET))
+    old_mailer = mailer.get_mailer()
+    mailer.configure_mailer(replace(old_mailer, secret_key=SECRET))
     aya = make_account("aya@mizuki.example", "水城 彩").id
     db.run(store_totp_secret, make_system_actor(), person_id=aya, secret="JBSWY3DPEHPK3PXP")
     db.run(
@@ -78,7 +78,7 @@ def person_with_secrets(database):
         secret={"link": "x"},
     )
     yield aya
-    mailer.configure_mailer(old)
+    mailer.configure_mailer(old_mailer)
 
 
 def read_totp_secret(aya, secrets):

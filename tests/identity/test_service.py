@@ -74,9 +74,9 @@ def test_invalid_account_is_rejected_with_field_error(database, values, field):
 
 
 def test_sign_in_creates_session_that_loads_only_by_token(database):
-    view = make_person()
+    person = make_person()
     grant = sign_in()
-    assert load_session(grant.token).person_id == view.id
+    assert load_session(grant.token).person_id == person.id
     assert load_session(grant.session_id) is None
     assert load_session("x") is None
     stored = db.read(lambda session, act: session.scalars(select(SignInSession)).one(), anonymous())
@@ -86,10 +86,10 @@ def test_sign_in_creates_session_that_loads_only_by_token(database):
 
 def test_all_failed_sign_ins_give_same_error_message(database):
     make_person()
-    view = make_person("off@mizuki.example")
+    person = make_person("off@mizuki.example")
     make_person("invited@mizuki.example", password=None)
     db.run(
-        lambda session, act: setattr(session.get(Person, view.id), "disabled_at", act.at), system_actor(AT)
+        lambda session, act: setattr(session.get(Person, person.id), "disabled_at", act.at), system_actor(AT)
     )
     messages = set()
     for number, (email, password) in enumerate(
@@ -176,21 +176,21 @@ def test_session_last_seen_is_updated_at_most_once_a_minute(database):
 
 
 def test_sign_out_invalidates_session_token(database):
-    view = make_person()
+    person = make_person()
     grant = sign_in()
     token = grant.token
-    db.run(identity.sign_out, actor_for(view), token=token)
+    db.run(identity.sign_out, actor_for(person), token=token)
     assert load_session(token) is None
-    db.run(identity.sign_out, actor_for(view), token=token)  # Signing out twice is not an error.
+    db.run(identity.sign_out, actor_for(person), token=token)  # Signing out twice is not an error.
     db.run(sessions._touch, system_actor(AT + timedelta(minutes=5)), session_id=grant.session_id)
     assert load_session(token, AT + timedelta(minutes=5)) is None
 
 
 def test_session_of_disabled_user_is_invalid_immediately(database):
-    view = make_person()
+    person = make_person()
     token = sign_in().token
     db.run(
-        lambda session, act: setattr(session.get(Person, view.id), "disabled_at", act.at), system_actor(AT)
+        lambda session, act: setattr(session.get(Person, person.id), "disabled_at", act.at), system_actor(AT)
     )
     assert load_session(token) is None
 
@@ -205,10 +205,10 @@ def get_current_proof(token, act, permission=Permission.signoff_place, about="sh
 
 @pytest.mark.asvs("7.5.3")
 def test_step_up_proof_covers_one_action_and_object_for_five_minutes(database):
-    view = make_person()
+    person = make_person()
     token = sign_in().token
     later = AT + timedelta(minutes=20)
-    act = actor_for(view, later)
+    act = actor_for(person, later)
     assert get_current_proof(token, act) is None  # Signing in is not a step-up.
     proof, grant = step_up(token, act)
     assert (proof.at, proof.permission, proof.about) == (later, Permission.signoff_place, "sha256:a")
@@ -218,8 +218,8 @@ def test_step_up_proof_covers_one_action_and_object_for_five_minutes(database):
     assert get_current_proof(token, act, permission=Permission.signoff_withdraw) is None
     assert get_current_proof(token, act, about="sha256:b") is None
     assert get_current_proof(sign_in(later).token, act) is None  # another browser of the same person
-    assert get_current_proof(token, actor_for(view, later + timedelta(seconds=299))) == proof
-    assert get_current_proof(token, actor_for(view, later + timedelta(seconds=300))) is None
+    assert get_current_proof(token, actor_for(person, later + timedelta(seconds=299))) == proof
+    assert get_current_proof(token, actor_for(person, later + timedelta(seconds=300))) is None
     with pytest.raises(ValidationError):
         step_up(token, act, "wrong")
     with pytest.raises(NotFound):
@@ -228,33 +228,33 @@ def test_step_up_proof_covers_one_action_and_object_for_five_minutes(database):
 
 @pytest.mark.asvs("7.2.4")
 def test_step_up_invalidates_previous_session_token(database):
-    view = make_person()
-    copied = sign_in().token
-    _, grant = step_up(copied, actor_for(view))
-    assert load_session(copied) is None
+    person = make_person()
+    old_token = sign_in().token
+    _, grant = step_up(old_token, actor_for(person))
+    assert load_session(old_token) is None
     assert load_session(grant.token).id == grant.session_id
     with pytest.raises(NotFound):
-        step_up(copied, actor_for(view))
+        step_up(old_token, actor_for(person))
 
 
 def test_step_up_password_guessing_is_rate_limited(database):
-    view = make_person()
+    person = make_person()
     token = sign_in().token
     for _ in range(5):
         with pytest.raises(ValidationError):
-            step_up(token, actor_for(view), "wrong")
+            step_up(token, actor_for(person), "wrong")
     with pytest.raises(RateLimitExceeded):
-        step_up(token, actor_for(view))
+        step_up(token, actor_for(person))
 
 
 def test_password_change_ends_all_other_sessions(database):
-    view = make_person()
-    mine, other = sign_in().token, sign_in().token
+    person = make_person()
+    token, other_token = sign_in().token, sign_in().token
     new = "seven crows above the harbour"
-    grant = identity.change_password(actor_for(view), token=mine, old=PASSWORD, new=new)
-    assert load_session(mine) is None
+    grant = identity.change_password(actor_for(person), token=token, old=PASSWORD, new=new)
+    assert load_session(token) is None
     assert load_session(grant.token) is not None
-    assert load_session(other) is None
+    assert load_session(other_token) is None
     with pytest.raises(Forbidden):
         sign_in()
     assert sign_in(password=new)
@@ -269,47 +269,47 @@ def test_password_change_ends_all_other_sessions(database):
     ],
 )
 def test_invalid_password_change_is_rejected_with_field_error(database, old, new, field):
-    view = make_person()
+    person = make_person()
     token = sign_in().token
     with pytest.raises(ValidationError) as caught:
-        identity.change_password(actor_for(view), token=token, old=old, new=new)
+        identity.change_password(actor_for(person), token=token, old=old, new=new)
     assert caught.value.problems[0].where == field
     assert sign_in()
 
 
 def test_user_can_list_and_revoke_only_own_sessions(database):
-    mine, other = make_person(), make_person("ken@yamazaki.example")
+    aya, ken = make_person(), make_person("ken@yamazaki.example")
     first, second = sign_in(), sign_in()
-    theirs = sign_in(email="ken@yamazaki.example")
-    assert {view.id for view in db.read(identity.list_sessions, actor_for(mine))} == {
+    ken_grant = sign_in(email="ken@yamazaki.example")
+    assert {view.id for view in db.read(identity.list_sessions, actor_for(aya))} == {
         first.session_id,
         second.session_id,
     }
     with pytest.raises(NotFound):
-        db.run(identity.revoke_session, actor_for(mine), session_id=theirs.session_id)
-    db.run(identity.revoke_session, actor_for(mine), session_id=second.session_id)
+        db.run(identity.revoke_session, actor_for(aya), session_id=ken_grant.session_id)
+    db.run(identity.revoke_session, actor_for(aya), session_id=second.session_id)
     assert load_session(second.token) is None
-    assert load_session(theirs.token).person_id == other.id
+    assert load_session(ken_grant.token).person_id == ken.id
     assert load_session(first.token) is not None
 
 
 def test_edit_account_trims_name_and_validates_name_and_language(database):
-    view = make_person()
-    changed = db.run(identity.edit_account, actor_for(view), name=" 水城 彩子 ", language="en")
+    person = make_person()
+    changed = db.run(identity.edit_account, actor_for(person), name=" 水城 彩子 ", language="en")
     assert (changed.name, changed.language) == ("水城 彩子", "en")
-    assert db.run(identity.edit_account, actor_for(view), name="x", language="zz").language == "en"
+    assert db.run(identity.edit_account, actor_for(person), name="x", language="zz").language == "en"
     with pytest.raises(ValidationError):
-        db.run(identity.edit_account, actor_for(view), name=" ", language="en")
+        db.run(identity.edit_account, actor_for(person), name=" ", language="en")
 
 
 def test_sign_in_fails_if_password_changes_during_verification(database, monkeypatch):
-    view = make_person()
+    person = make_person()
     verify_password = passwords.verify_password
 
     def verify_then_change(stored, password):
         is_valid = verify_password(stored, password)
         db.run(
-            lambda session, act: setattr(session.get(Person, view.id), "password_hash", "changed"),
+            lambda session, act: setattr(session.get(Person, person.id), "password_hash", "changed"),
             system_actor(AT),
         )
         return is_valid

@@ -220,15 +220,15 @@ def test_local_and_https_session_cookie_names_are_not_interchangeable(database, 
     """Another site on the same host, or one without HTTPS, could set the unprefixed cookie."""
     user = make_account()
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
-    inside, https = app.test_client(), {"base_url": "https://portal.alliance.example"}
-    with inside.session_transaction(**https) as cookie:
+    client, https = app.test_client(), {"base_url": "https://portal.alliance.example"}
+    with client.session_transaction(**https) as cookie:
         act = make_actor()
         cookie["_user_id"] = db.run(identity.open_session, act, person_id=user.id, factors=()).token
-    value = inside.get_cookie("__Host-rensho", domain="portal.alliance.example").value
-    assert inside.get("/account", **https).status_code == 200
-    outside = app.test_client()
-    outside.set_cookie("rensho", value, domain="portal.alliance.example", secure=True)
-    assert outside.get("/account", **https).status_code == 303
+    value = client.get_cookie("__Host-rensho", domain="portal.alliance.example").value
+    assert client.get("/account", **https).status_code == 200
+    other_client = app.test_client()
+    other_client.set_cookie("rensho", value, domain="portal.alliance.example", secure=True)
+    assert other_client.get("/account", **https).status_code == 303
     local_client = small_app(tmp_path / "laptop").test_client()
     local_client.set_cookie("__Host-rensho", value)
     assert local_client.get("/account").status_code == 303
@@ -241,7 +241,7 @@ def test_local_development_session_cookie_has_no_host_prefix(scenario):
 
 
 @pytest.mark.asvs("7.2.3")
-def test_session_tokens_are_random_and_not_stored_in_plain_text(scenario):
+def test_session_tokens_are_unique_long_and_not_stored_in_plain_text(scenario):
     tokens = {
         db.run(identity.open_session, make_actor(), person_id=scenario.user.id, factors=()).token
         for _ in range(50)
@@ -267,7 +267,7 @@ def test_request_with_just_rotated_token_does_not_overwrite_cookie(scenario):
     """The response arrives after the rotation and would otherwise restore the old token."""
     in_flight = scenario.copy()
     with in_flight.client.session_transaction() as cookie:
-        cookie["_flashes"] = [("done", "a message to be shown")]  # shown, and taken out of the cookie
+        cookie["_flashes"] = [("done", "a message to be shown")]  # Showing it modifies the cookie.
     _step_up(scenario)
     response = in_flight.client.get("/account")
     assert (response.status_code, get_session_cookie(response)) == (303, None)
@@ -281,8 +281,8 @@ def test_request_with_just_rotated_token_does_not_overwrite_cookie(scenario):
 @pytest.mark.both_databases
 def test_request_started_before_token_rotation_does_not_restore_old_cookie(scenario, monkeypatch):
     """The token is valid when the request starts. Another tab rotates it before the response is sent."""
-    slow = scenario.copy()
-    with slow.client.session_transaction() as cookie:
+    slow_tab = scenario.copy()
+    with slow_tab.client.session_transaction() as cookie:
         cookie["_flashes"] = [("done", "a message to be shown")]
     account_events = identity.account_events
 
@@ -293,15 +293,15 @@ def test_request_started_before_token_rotation_does_not_restore_old_cookie(scena
         return account_events(session, act)
 
     monkeypatch.setattr("portal.identity.views.security.identity.account_events", rotate_then_read)
-    response = slow.client.get("/account/events")
+    response = slow_tab.client.get("/account/events")
     assert (response.status_code, get_session_cookie(response)) == (200, None)
     scenario.browser.get("/account")
 
 
 def test_htmx_request_with_just_rotated_token_gets_204(scenario):
-    board = scenario.copy()
+    stale_tab = scenario.copy()
     _step_up(scenario)
-    assert board.client.get("/account", headers={"HX-Request": "true"}).status_code == 204
+    assert stale_tab.client.get("/account", headers={"HX-Request": "true"}).status_code == 204
 
 
 def test_form_with_just_rotated_token_gets_409_and_is_not_applied(scenario):
@@ -380,9 +380,9 @@ def test_revoking_another_session_requires_step_up(scenario):
 
 
 def test_session_list_shows_browser_ip_address_and_factors(scenario):
-    chrome = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36 Edg/140.0"
+    edge = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36 Edg/140.0"
     other = Browser(scenario.app)
-    other.client.environ_base["HTTP_USER_AGENT"] = chrome
+    other.client.environ_base["HTTP_USER_AGENT"] = edge
     other.sign_in(EMAIL, PASSWORD)
     page = other.get("/account")
     assert "Edge, Windows" in page
@@ -424,7 +424,7 @@ def test_administrator_signs_out_disables_and_enables_account(scenario):
     path = f"/people/{scenario.user.id}"
     assert path in admin.get(f"/seats/{scenario.seat.id}")
     admin.get(path)
-    admin.post(path, 422, do="disable")  # without a proof
+    admin.post(path, 422, do="disable")  # without step-up authentication
     admin.post(path, do="sign_out", password=PASSWORD)
     assert "/sign-in" in scenario.browser.where("/account")
     scenario.browser.sign_in(EMAIL, PASSWORD)
@@ -507,16 +507,16 @@ def test_disabling_account_requires_step_up_for_that_account(scenario):
     from portal.core.actor import StepUpProof
 
     act = make_actor(Role.administrator, person_id=scenario.admin.id)
-    other = StepUpProof(Permission.person_manage, step_up_binding(scenario.admin.id), act.at)
+    wrong_proof = StepUpProof(Permission.person_manage, step_up_binding(scenario.admin.id), act.at)
     with pytest.raises(StepUpRequiredError):
         db.run(
             members.disable_person,
-            make_actor(Role.administrator, person_id=scenario.admin.id, proof=other),
+            make_actor(Role.administrator, person_id=scenario.admin.id, proof=wrong_proof),
             person_id=scenario.user.id,
         )
 
 
-# --- account events-------------------------------------------------------------------------------
+# --- account events ------------------------------------------------------------------------------
 
 
 def list_event_kinds(person) -> list[str]:

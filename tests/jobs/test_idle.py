@@ -110,8 +110,8 @@ def test_idle_worker_handles_a_new_job_log_entry_or_email_within_a_second(worker
     thread.start()
     try:
         time.sleep(1.2)  # idle by now
-        now = system_actor(datetime.now(UTC))
-        db.run(lambda session, act: queue.enqueue_job(session, "test", "1", {}, act.at), now)
+        actor = system_actor(datetime.now(UTC))
+        db.run(lambda session, act: queue.enqueue_job(session, "test", "1", {}, act.at), actor)
         assert done.wait(1)
         append_log_entry()
         assert becomes_true(lambda: get_checkpoint_size() == 1)
@@ -123,17 +123,17 @@ def test_idle_worker_handles_a_new_job_log_entry_or_email_within_a_second(worker
 
 
 def test_periodic_job_runs_as_soon_as_due_and_then_waits_for_the_next_slot(database):
-    due, done = [False], []
-    schedule = [PeriodicJob("p", timedelta(seconds=10), lambda act, _: done.append(act.at), lambda _: due[0])]
+    due, runs = [False], []
+    schedule = [PeriodicJob("p", timedelta(seconds=10), lambda act, _: runs.append(act.at), lambda _: due[0])]
     worker = Worker({}, schedule)
-    at = [AT + timedelta(seconds=second) for second in range(12)]
-    worker.run_once(at[0])
+    times = [AT + timedelta(seconds=second) for second in range(12)]
+    worker.run_once(times[0])
     due[0] = True
-    worker.run_once(at[1])
-    worker.run_once(at[2])
-    assert done == [at[1]]
-    worker.run_once(at[10])
-    assert done == [at[1], at[10]]
+    worker.run_once(times[1])
+    worker.run_once(times[2])
+    assert runs == [times[1]]
+    worker.run_once(times[10])
+    assert runs == [times[1], times[10]]
 
 
 def test_idle_worker_polls_infrequent_periodic_jobs_less_often(database):

@@ -30,9 +30,9 @@ def test_enqueueing_the_same_key_again_creates_no_second_job(database):
     assert claim() is not None
     assert claim("b") is None
     enqueue()  # running
-    taken = claim("c", AT + timedelta(hours=1))
-    assert taken.attempts == 2
-    assert db.run(queue.finish_job, system_actor(AT), taken=taken, owner="c")
+    job = claim("c", AT + timedelta(hours=1))
+    assert job.attempts == 2
+    assert db.run(queue.finish_job, system_actor(AT), taken=job, owner="c")
     enqueue()  # done
     assert claim("d", AT + timedelta(days=1)) is None
 
@@ -79,8 +79,8 @@ def test_expired_claim_cannot_finish_a_job_that_the_same_owner_reclaimed(databas
 
 def test_a_heartbeat_keeps_the_lease(database):
     enqueue()
-    taken = claim()
-    assert db.run(queue.extend_lease, system_actor(AT + timedelta(seconds=50)), taken=taken, owner="a")
+    job = claim()
+    assert db.run(queue.extend_lease, system_actor(AT + timedelta(seconds=50)), taken=job, owner="a")
     assert claim("b", AT + timedelta(seconds=100)) is None
     assert claim("b", AT + timedelta(seconds=111)) is not None
 
@@ -89,9 +89,9 @@ def test_failed_job_is_retried_after_a_delay_until_the_attempt_limit(database):
     enqueue()
     at = AT
     for attempt in range(1, queue.MAX_JOB_ATTEMPTS + 1):
-        taken = claim("a", at)
-        assert taken.attempts == attempt
-        db.run(queue.fail_job, system_actor(at), taken=taken, owner="a", error="no\x00pe".replace("\x00", ""))
+        job = claim("a", at)
+        assert job.attempts == attempt
+        db.run(queue.fail_job, system_actor(at), taken=job, owner="a", error="no\x00pe".replace("\x00", ""))
         assert claim("b", at) is None
         at += timedelta(hours=2)
     assert claim("a", at + timedelta(days=9)) is None
@@ -111,8 +111,8 @@ def test_two_workers_never_get_the_same_job(database):
 
     def work(owner: str) -> None:
         barrier.wait()
-        while taken := claim(owner):
-            claimed_keys.append(taken.key)
+        while job := claim(owner):
+            claimed_keys.append(job.key)
 
     threads = [threading.Thread(target=work, args=(str(n),)) for n in range(4)]
     [thread.start() for thread in threads]
@@ -142,8 +142,8 @@ def test_finished_periodic_slots_are_deleted_when_old(database):
 
     for minute in range(10):
         at = AT + timedelta(minutes=minute)
-        taken = db.run(queue.claim_periodic_slot, system_actor(at), kind="mail.send", slot=at, owner="a")
-        db.run(queue.finish_job, system_actor(at), taken=taken, owner="a")
+        job = db.run(queue.claim_periodic_slot, system_actor(at), kind="mail.send", slot=at, owner="a")
+        db.run(queue.finish_job, system_actor(at), taken=job, owner="a")
     enqueue()
     count = db.read(
         lambda session, act: session.scalar(select(func.count()).select_from(Job)), system_actor(AT)
@@ -168,9 +168,9 @@ def test_endless_job_is_retried_past_the_attempt_limit_and_listed_as_failing(dat
     enqueue()
     at = AT
     for attempt in range(1, queue.MAX_JOB_ATTEMPTS + 5):
-        taken = claim("a", at)
-        assert taken.attempts == attempt
-        db.run(queue.fail_job, system_actor(at), taken=taken, owner="a", error="no disk", endless=True)
+        job = claim("a", at)
+        assert job.attempts == attempt
+        db.run(queue.fail_job, system_actor(at), taken=job, owner="a", error="no disk", endless=True)
         at += timedelta(hours=2)
         failing = db.read(queue.list_failing_jobs, system_actor(at))
         assert failing == (("letter:1: no disk",) if attempt >= queue.MAX_JOB_ATTEMPTS else ())
@@ -182,10 +182,10 @@ def test_endless_job_whose_worker_dies_is_retried_with_growing_delays(database):
     enqueue()
     at, start_times = AT, []
     while len(start_times) < queue.MAX_JOB_ATTEMPTS + 3:
-        taken = db.run(
+        job = db.run(
             queue.claim_job, system_actor(at), owner="a", kinds=("letters.seal",), endless=("letters.seal",)
         )
-        if taken is not None:
+        if job is not None:
             start_times.append(at)
         at += timedelta(minutes=2)
     assert start_times[-1] - start_times[-2] >= timedelta(minutes=8)
@@ -206,14 +206,14 @@ def test_requeue_restarts_a_failed_job_but_not_a_running_or_finished_one(databas
         at += timedelta(hours=2)
     assert claim("a", at) is None
     requeue(at)
-    taken = claim("a", at)
-    assert taken.attempts == 1
+    job = claim("a", at)
+    assert job.attempts == 1
     requeue(at)  # running: left alone
     assert claim("b", at) is None
-    db.run(queue.fail_job, system_actor(at), taken=taken, owner="a", error="x")
+    db.run(queue.fail_job, system_actor(at), taken=job, owner="a", error="x")
     requeue(at)  # waiting for a retry: due immediately
-    taken = claim("a", at)
-    assert db.run(queue.finish_job, system_actor(at), taken=taken, owner="a")
+    job = claim("a", at)
+    assert db.run(queue.finish_job, system_actor(at), taken=job, owner="a")
     requeue(at)  # done: left alone
     assert claim("a", at + timedelta(days=1)) is None
 

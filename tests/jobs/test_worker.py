@@ -26,12 +26,12 @@ def enqueue(key: str, kind: str = "k", payload=None, at: datetime = AT) -> None:
 
 
 def test_job_handler_receives_the_system_actor_and_the_payload(database):
-    done = []
-    worker = Worker({"k": lambda act, payload: done.append((act, dict(payload)))})
+    calls = []
+    worker = Worker({"k": lambda act, payload: calls.append((act, dict(payload)))})
     enqueue("1", payload={"issue": "x"})
     assert worker.run_once(AT)
     assert not worker.run_once(AT)
-    act, payload = done[0]
+    act, payload = calls[0]
     assert act.roles == {Role.system}
     assert (act.at, payload) == (AT, {"issue": "x"})
 
@@ -77,13 +77,13 @@ def test_draining_a_backlog_does_not_repeat_the_other_periodic_jobs(sqlite_datab
 
 
 def test_periodic_job_runs_once_per_slot_across_all_workers(database):
-    done = []
-    schedule = [PeriodicJob("p", timedelta(seconds=2), lambda act, payload: done.append(act.at))]
+    run_times = []
+    schedule = [PeriodicJob("p", timedelta(seconds=2), lambda act, payload: run_times.append(act.at))]
     workers = [Worker({}, schedule) for _ in range(3)]
     for second in range(6):
         for worker in workers:
             worker.run_once(AT + timedelta(seconds=second))
-    assert done == [AT, AT + timedelta(seconds=2), AT + timedelta(seconds=4)]
+    assert run_times == [AT, AT + timedelta(seconds=2), AT + timedelta(seconds=4)]
 
 
 def test_failing_periodic_job_runs_again_in_the_next_slot(database):

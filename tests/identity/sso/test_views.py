@@ -58,6 +58,8 @@ def signed_in(world: SsoWorld, person_id: str, seat: str | None = None) -> Brows
 
 
 def administrator(world: SsoWorld) -> Browser:
+    """Create an administrator and return a browser in which she is signed in."""
+
     def create_staff(session, act):
         person = identity.create_person(
             session, act, email="sakura@association.example", name="Sakura", language="en"
@@ -86,9 +88,9 @@ def finish_flow(world: SsoWorld, browser: Browser, address: str) -> tuple[int, s
 def test_sso_sign_in_returns_user_to_requested_page(world, browser) -> None:
     page = browser.post("/oidc", 200, address="mina@mizuki.example", next="/account")
     link = unescape(re.search(r'href="(/oidc/[^"]+/start[^"]*)"', page)[1])
-    address = start_flow(browser, link)
-    assert address.startswith(world.server.issuer + "/authorize?")
-    status, location, _ = finish_flow(world, browser, address)
+    auth_url = start_flow(browser, link)
+    assert auth_url.startswith(world.server.issuer + "/authorize?")
+    status, location, _ = finish_flow(world, browser, auth_url)
     assert (status, location) == (303, "/account")
     assert "mina@mizuki.example" in browser.get("/account")
 
@@ -133,21 +135,21 @@ def test_provider_lookup_is_rate_limited(browser) -> None:
     "target", ["https://evil.example/", "//evil.example", "/\\evil.example", "javascript:alert(1)"]
 )
 def test_sso_sign_in_ignores_external_redirect_target(world, browser, target) -> None:
-    address = start_flow(browser, f"/oidc/{world.provider}/start?next={target}")
-    assert finish_flow(world, browser, address)[:2] == (303, "/")
+    auth_url = start_flow(browser, f"/oidc/{world.provider}/start?next={target}")
+    assert finish_flow(world, browser, auth_url)[:2] == (303, "/")
 
 
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("method", ["head", "post", "options"])
 def test_only_get_request_completes_sso_callback(world, browser, method) -> None:
     """A link scanner or a cross-site form does not consume the state."""
-    response = world.server.authorize(start_flow(browser, f"/oidc/{world.provider}/start"))
+    params = world.server.authorize(start_flow(browser, f"/oidc/{world.provider}/start"))
     path = f"/oidc/{world.provider}/callback"
-    reply = getattr(browser.client, method)(path, query_string=response)
+    reply = getattr(browser.client, method)(path, query_string=params)
     assert reply.status_code == {"head": 403, "post": 405, "options": 200}[method]
     assert not reply.data or method != "head"
     assert count_sign_in_rows() == world.before
-    assert browser.client.get(path, query_string=response).status_code == 303
+    assert browser.client.get(path, query_string=params).status_code == 303
 
 
 @pytest.mark.hostile("oidc")
@@ -164,8 +166,8 @@ def test_head_request_does_not_start_sso_flow(world, browser) -> None:
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("name", ["state", "code", "iss", "error"])
 def test_duplicate_callback_parameter_is_rejected(world, browser, name) -> None:
-    response = world.server.authorize(start_flow(browser, f"/oidc/{world.provider}/start"))
-    pairs = [*response.items(), (name, "x"), (name, response.get(name, "y"))]
+    params = world.server.authorize(start_flow(browser, f"/oidc/{world.provider}/start"))
+    pairs = [*params.items(), (name, "x"), (name, params.get(name, "y"))]
     reply = browser.client.get(f"/oidc/{world.provider}/callback", query_string=pairs)
     assert reply.status_code == 403
     assert "parameters" in reply.text
@@ -175,8 +177,8 @@ def test_duplicate_callback_parameter_is_rejected(world, browser, name) -> None:
 def test_callback_url_from_another_browser_does_not_sign_in(world, browser) -> None:
     """Login CSRF: the victim's browser follows a link whose sign-in the attacker began."""
     attacker = Browser(world.app)
-    response = world.server.authorize(start_flow(attacker, f"/oidc/{world.provider}/start"))
-    reply = browser.client.get(f"/oidc/{world.provider}/callback", query_string=response)
+    params = world.server.authorize(start_flow(attacker, f"/oidc/{world.provider}/start"))
+    reply = browser.client.get(f"/oidc/{world.provider}/callback", query_string=params)
     assert reply.status_code == 403
     assert "/sign-in" in browser.where("/account")
 
@@ -230,9 +232,9 @@ def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(world
 
 @pytest.mark.asvs("V7.2.4")
 def test_sso_sign_in_replaces_session_cookie(world, browser) -> None:
-    address = start_flow(browser, f"/oidc/{world.provider}/start")
+    auth_url = start_flow(browser, f"/oidc/{world.provider}/start")
     before = browser.client.get_cookie("rensho").value
-    finish_flow(world, browser, address)
+    finish_flow(world, browser, auth_url)
     assert browser.client.get_cookie("rensho").value != before
     with browser.client.session_transaction() as cookie:
         assert "oidc" not in cookie
@@ -250,7 +252,7 @@ def test_unreachable_provider_shows_error_page(world, browser) -> None:
     assert "unreachable" in text
 
 
-# --- an invitation --------------------------------------------------------------------------------
+# --- invitations ----------------------------------------------------------------------------------
 
 
 def test_invitation_page_allows_accepting_with_sso(world, browser) -> None:
@@ -272,7 +274,7 @@ def test_invitation_page_omits_sso_if_invitee_cannot_use_it(world, browser, emai
     assert "/oidc/" not in browser.get(f"/invitation/{TOKEN}").partition("<main")[2]
 
 
-# --- one's own links ------------------------------------------------------------------------------
+# --- linked accounts ------------------------------------------------------------------------------
 
 
 def test_user_links_and_unlinks_company_account_with_step_up(world) -> None:
@@ -283,16 +285,16 @@ def test_user_links_and_unlinks_company_account_with_step_up(world) -> None:
     browser.post(link, 401, page=page)
     browser.post(link, 422, page=page, password="wrong")
     text = browser.post(link, 200, page=page, password=PASSWORD)
-    address = unescape(re.search(r'href="(http://127[^"]+)"', text)[1])
+    auth_url = unescape(re.search(r'href="(http://127[^"]+)"', text)[1])
     world.server.faults = with_claims(sub="u-5")
-    assert finish_flow(world, browser, address)[:2] == (303, page)
+    assert finish_flow(world, browser, auth_url)[:2] == (303, page)
     unlink_path = re.search(r"/account/company/links/\w+/unlink", browser.get(page))[0]
-    other = Browser(world.app)
-    finish_flow(world, other, start_flow(other, f"/oidc/{world.provider}/start"))
-    other.get("/account")
+    sso_browser = Browser(world.app)
+    finish_flow(world, sso_browser, start_flow(sso_browser, f"/oidc/{world.provider}/start"))
+    sso_browser.get("/account")
     browser.post(unlink_path, 401, page=page)
     assert browser.post(unlink_path, page=page, password=PASSWORD) == page
-    assert "/sign-in" in other.where("/account")  # Sessions started with the link end.
+    assert "/sign-in" in sso_browser.where("/account")  # Sessions started with the link end.
     assert "/unlink" not in browser.get(page)
     with db.get_database().read.connect() as connection:
         templates = connection.scalars(sa.text("SELECT template FROM message ORDER BY id")).all()
@@ -326,7 +328,7 @@ def test_only_sign_in_method_cannot_be_unlinked(world) -> None:
     assert count_sign_in_rows()["oidc_identity"] == 1
 
 
-# --- setting it up --------------------------------------------------------------------------------
+# --- provider administration ----------------------------------------------------------------------
 
 
 def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
@@ -341,7 +343,7 @@ def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
         "domains": "hoshi.example\n@Hoshi-Music.example",
         "max_age": "8",
     }
-    browser.post(page, 422, **fields)  # no proof
+    browser.post(page, 422, **fields)  # without step-up authentication
     assert "http://elsewhere" in browser.post(
         page, 422, **{**fields, "issuer": "http://elsewhere.example", "password": PASSWORD}
     )
@@ -423,7 +425,7 @@ def test_member_user_cannot_view_provider_settings(world) -> None:
     browser.get(f"/members/{world.member}/sign-in", 403)
 
 
-# --- rules of entering a provider -----------------------------------------------------------------
+# --- provider validation --------------------------------------------------------------------------
 
 
 @pytest.mark.integration
@@ -455,11 +457,13 @@ def test_invalid_provider_setting_is_rejected_with_field_error(world, name, chan
 
 
 def test_provider_domains_are_stored_as_lowercase_punycode(world) -> None:
-    added = world.add_provider(
+    provider_id = world.add_provider(
         world.other, domains=["Mizuki.Example", "水城.example", "xn--1rwq6c.example"], client_id="x"
     )
     with db.get_database().read.connect() as connection:
-        stored = connection.scalar(sa.text("SELECT domains FROM oidc_provider WHERE id = :id"), {"id": added})
+        stored = connection.scalar(
+            sa.text("SELECT domains FROM oidc_provider WHERE id = :id"), {"id": provider_id}
+        )
     assert "mizuki.example" in stored
     assert stored.count("xn--") >= 1
     assert "水" not in stored
@@ -475,13 +479,13 @@ def test_http_issuer_is_rejected_outside_local_development(world) -> None:
 
 
 def test_sso_egress_policy_follows_base_url_and_private_providers_setting(tmp_path) -> None:
-    def reach(**env: str):
+    def policy(**env: str):
         return identity.build_sso_config(config.from_environment({"RENSHO_DATA": str(tmp_path), **env})).reach
 
-    assert (reach().loopback, reach().private) == (True, False)
+    assert (policy().loopback, policy().private) == (True, False)
     production = {"RENSHO_BASE_URL": "https://portal.association.example"}
-    assert (reach(**production).loopback, reach(**production).private) == (False, False)
-    assert reach(**production, RENSHO_PRIVATE_PROVIDERS="yes").private
+    assert (policy(**production).loopback, policy(**production).private) == (False, False)
+    assert policy(**production, RENSHO_PRIVATE_PROVIDERS="yes").private
 
 
 @pytest.mark.hostile("oidc")
@@ -499,11 +503,11 @@ def test_disabling_provider_requires_step_up_for_that_provider(world) -> None:
 
     now = datetime.now(UTC)
     admin = world.signed_in(world.aya, member=None)
-    for about in ("", step_up_binding("0" * 32), step_up_binding("provider", world.member)):
+    for binding in ("", step_up_binding("0" * 32), step_up_binding("provider", world.member)):
         act = replace(
             admin,
             roles=frozenset({Role.administrator}),
-            proof=StepUpProof(Permission.provider_manage, about, now),
+            proof=StepUpProof(Permission.provider_manage, binding, now),
         )
         with pytest.raises(StepUpRequiredError):
             db.run(identity.disable_provider, act, provider_id=world.provider)

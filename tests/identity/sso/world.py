@@ -56,6 +56,7 @@ class SsoWorld:
     before: dict[str, int] = field(default_factory=dict)
 
     def fill(self) -> "SsoWorld":
+        """Create the members, the users, the provider and Mina's link to it."""
         discovery.clear_discovery_cache()
         self.server.faults = ProviderFaults()
         db.run(self._fill, system_actor(datetime.now(UTC)))
@@ -76,6 +77,7 @@ class SsoWorld:
 
     @staticmethod
     def person(session, act, email: str, *members: str | None) -> str:
+        """Create a user with a viewer's seat at each of *members*, and return the user's ID."""
         created = identity.create_person(
             session, act, email=email, name=email.partition("@")[0], language="en"
         )
@@ -113,9 +115,9 @@ class SsoWorld:
 
     def invite(self, email: str = "mina2@mizuki.example", *, member: str | None = "", **changes: Any) -> str:
         """Create an invitation and return its token hash."""
-        hashed = sha256(TOKEN.encode()).hexdigest()
+        token_hash = sha256(TOKEN.encode()).hexdigest()
 
-        def row(session, act):
+        def insert_invitation(session, act):
             insert(
                 session,
                 "invitation",
@@ -125,15 +127,15 @@ class SsoWorld:
                 email_key=email,
                 name="",
                 roles=["viewer"],
-                token_hash=hashed,
+                token_hash=token_hash,
                 by_staff=True,
                 language="en",
                 **{"state": "pending", "expires_at": act.at + timedelta(days=1), **changes},
             )
 
-        db.run(row, make_anonymous_actor())
+        db.run(insert_invitation, make_anonymous_actor())
         self.before = count_sign_in_rows()
-        return hashed
+        return token_hash
 
     def update(self, statement: str, **values: Any) -> None:
         db.run(lambda session, _act: session.execute(sa.text(statement), values), make_anonymous_actor())
@@ -143,6 +145,7 @@ class SsoWorld:
     def begin(
         self, *, provider: str = "", browser: str = BROWSER, act: Actor | None = None, **more: Any
     ) -> str:
+        """Start a sign-in and return the provider's authorization URL."""
         return identity.start_sso_sign_in(
             act or make_anonymous_actor(),
             provider_id=provider or self.provider,
@@ -159,6 +162,7 @@ class SsoWorld:
         browser: str = BROWSER,
         act: Actor | None = None,
     ):
+        """Complete the flow with the callback parameters in *response*."""
         return identity.complete_sso_flow(
             act or make_anonymous_actor(),
             provider_id=provider or self.provider,
@@ -187,7 +191,7 @@ class SsoWorld:
         """Link a company account to a signed-in user."""
         act = self.signed_in(person_id)
         provider = more.pop("provider", self.provider)
-        address = identity.start_sso_link(
+        auth_url = identity.start_sso_link(
             act, provider_id=provider, browser=BROWSER, setup=self.setup, registry=SsoRegistryAdapter()
         )
-        return self.back(self.server.authorize(address), act=more.pop("act", act), provider=provider)
+        return self.back(self.server.authorize(auth_url), act=more.pop("act", act), provider=provider)
