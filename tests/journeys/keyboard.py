@@ -71,34 +71,34 @@ class KeyboardUser:
     def goes_to(self, wanted: ElementHandle, what: str) -> None:
         """Tab to *wanted*, forwards or backwards depending on its position in the page."""
         self.page.evaluate(pages._measures())
-        before = self.page.evaluate(
+        direction = self.page.evaluate(
             "(wanted) => { const one = document.activeElement; window.renshoLast = one === document.body ? null : one;"
             " return one === wanted ? 'there' : one !== document.body && (one.compareDocumentPosition(wanted) & 2) ? 'back' : 'on' }",
             wanted,
         )
-        if before == "there":
+        if direction == "there":
             return
-        key = "Shift+Tab" if before == "back" else "Tab"
-        radio = wanted.evaluate("(one) => one.type === 'radio' ? one.name : ''")
-        rounds = 0
-        while rounds < 2:
+        key = "Shift+Tab" if direction == "back" else "Tab"
+        radio_group = wanted.evaluate("(one) => one.type === 'radio' ? one.name : ''")
+        wraps = 0
+        while wraps < 2:
             self.page.keyboard.press(key)
-            stop = self.check_focus(wanted, backwards=before == "back")
+            stop = self.check_focus(wanted, backwards=direction == "back")
             if stop is None or stop["ends"]:
-                rounds += 1  # End of the page: wrap around.
+                wraps += 1  # End of the page: wrap around.
             if stop is None:
                 continue
             if stop["at"]:
                 return
-            if radio and stop["radio"] == radio:
+            if radio_group and stop["radio"] == radio_group:
                 self._select_radio_with_arrows(wanted)
                 return
         raise AssertionError(f"{what} cannot be reached with Tab on {self.page.url}")
 
-    def _select_radio_with_arrows(self, wanted: ElementHandle) -> None:
+    def _select_radio_with_arrows(self, target: ElementHandle) -> None:
         for _ in range(20):
             self.page.keyboard.press("ArrowDown")
-            if self.page.evaluate("(wanted) => document.activeElement === wanted", wanted):
+            if self.page.evaluate("(wanted) => document.activeElement === wanted", target):
                 return
         raise AssertionError(f"the arrow keys do not reach the radio button on {self.page.url}")
 
@@ -109,17 +109,19 @@ class KeyboardUser:
         stop: dict[str, Any] | None = self.page.evaluate(_FOCUS, wanted)
         if stop is None:
             return None
-        at = f"{stop['name']} on {self.page.url}"
-        assert not stop["same"] or stop["ends"], f"the focus is caught at {at}"
+        location = f"{stop['name']} on {self.page.url}"
+        assert not stop["same"] or stop["ends"], f"the focus is caught at {location}"
         assert stop["first"] or stop["ends"] or stop["backwards"] == backwards, (
-            f"the focus jumps against the page's order to {at}"
+            f"the focus jumps against the page's order to {location}"
         )
-        assert stop["seen"], f"the focus is out of sight at {at}"
-        assert not stop["covered"], f"{stop['covered']} covers the focus at {at}"
+        assert stop["seen"], f"the focus is out of sight at {location}"
+        assert not stop["covered"], f"{stop['covered']} covers the focus at {location}"
         if stop["within"]:
             return stop
-        assert stop["rings"], f"nothing shows that the focus is at {at}"
-        assert stop["ratio"] >= MIN_CONTRAST, f"the focus stands out by {stop['ratio']:.2f} only at {at}"
+        assert stop["rings"], f"nothing shows that the focus is at {location}"
+        assert stop["ratio"] >= MIN_CONTRAST, (
+            f"the focus stands out by {stop['ratio']:.2f} only at {location}"
+        )
         return stop
 
     # --- Actions ---
@@ -134,10 +136,10 @@ class KeyboardUser:
         """
         until = time.monotonic() + TIMEOUT
         while time.monotonic() < until:
-            wanted = self._find_control(label)
-            if wanted is not None:
-                self._expand_details(wanted)
-                self.goes_to(wanted, f"“{self.translate(label)}”")
+            control = self._find_control(label)
+            if control is not None:
+                self._expand_details(control)
+                self.goes_to(control, f"“{self.translate(label)}”")
                 if stays:
                     with self.page.expect_response("**"):
                         self.page.keyboard.press("Enter")
@@ -163,13 +165,13 @@ class KeyboardUser:
                         return candidate.element_handle()
         return None
 
-    def _expand_details(self, wanted: ElementHandle) -> None:
-        """Open each ``details`` element that contains *wanted*, using the keyboard."""
-        folds = wanted.evaluate_handle(
+    def _expand_details(self, target: ElementHandle) -> None:
+        """Open each ``details`` element that contains *target*, using the keyboard."""
+        summaries = target.evaluate_handle(
             "(one) => { const found = []; for (let up = one.closest('details'); up; up = up.parentElement.closest('details'))"
             " if (!up.open && !up.querySelector('summary').contains(one)) found.unshift(up.querySelector('summary')); return found }"
         )
-        for summary in folds.get_properties().values():
+        for summary in summaries.get_properties().values():
             element = summary.as_element()
             assert element is not None
             self.goes_to(element, "the summary element")
@@ -185,7 +187,7 @@ class KeyboardUser:
 
     def ticks(self, label: str, *, begins: bool = False) -> None:
         """Check a checkbox or radio button."""
-        field = self._field(label, begins=begins)
+        field = self._field(label, is_prefix=begins)
         self.goes_to(field, f"“{self.translate(label)}”")
         if not field.is_checked():
             self.page.keyboard.press("Space")
@@ -193,7 +195,7 @@ class KeyboardUser:
 
     def uploads_file(self, label: str, file: Path) -> None:
         self.goes_to(self._field(label), f"“{self.translate(label)}”")
-        for last in (
+        for is_last_try in (
             False,
             False,
             True,
@@ -202,7 +204,7 @@ class KeyboardUser:
                 with self.page.expect_file_chooser(timeout=4_000) as event:
                     self.page.keyboard.press("Space")
             except PlaywrightTimeoutError:
-                if last:
+                if is_last_try:
                     raise
             else:
                 event.value.set_files(file)
@@ -210,21 +212,19 @@ class KeyboardUser:
 
     def downloads(self, label: str, file: Path) -> Path:
         """Follow a download link and save the result as *file*."""
-        wanted = self._find_control(label)
-        assert wanted is not None, (
-            f"there is no “{self.translate(label)}” on {self.page.url}:\n{self.reads()}"
-        )
-        self._expand_details(wanted)
-        self.goes_to(wanted, f"“{self.translate(label)}”")
+        link = self._find_control(label)
+        assert link is not None, f"there is no “{self.translate(label)}” on {self.page.url}:\n{self.reads()}"
+        self._expand_details(link)
+        self.goes_to(link, f"“{self.translate(label)}”")
         with self.page.expect_download() as event:
             self.page.keyboard.press("Enter")
         event.value.save_as(file)
         return file
 
-    def _field(self, label: str, *, begins: bool = False) -> ElementHandle:
-        words = self.translate(label)
-        name = re.compile(f"^{re.escape(words)}") if begins else words
-        element = self.page.locator("main").get_by_label(name, exact=not begins).first.element_handle()
+    def _field(self, label: str, *, is_prefix: bool = False) -> ElementHandle:
+        text = self.translate(label)
+        name = re.compile(f"^{re.escape(text)}") if is_prefix else text
+        element = self.page.locator("main").get_by_label(name, exact=not is_prefix).first.element_handle()
         assert element is not None
         self._expand_details(element)
         return element
@@ -243,14 +243,14 @@ class KeyboardUser:
 
     def assert_error_summary_is_first(self) -> None:
         """Assert that a rejected form's error summary has the focus or precedes all other tab stops."""
-        before = self.page.evaluate(
+        problem = self.page.evaluate(
             "() => { const alert = document.querySelector('main [role=alert]'); if (!alert) return 'there is none';"
             " if (alert.contains(document.activeElement)) return '';"
             " const first = [...document.querySelectorAll('main a[href], main button, main input:not([type=hidden]), main select, main textarea, main summary, main [tabindex]')]"
             " .find((one) => one.checkVisibility() && one.tabIndex >= 0 && !one.closest('nav'));"
             " return !first || alert.contains(first) || (alert.compareDocumentPosition(first) & 4) ? '' : first.outerHTML.slice(0, 200) }"
         )
-        assert before == "", f"the error summary does not come first on {self.page.url}: {before}"
+        assert problem == "", f"the error summary does not come first on {self.page.url}: {problem}"
 
     def assert_skip_link_works(self) -> None:
         """Assert that the first tab stop is a working skip link."""

@@ -40,14 +40,18 @@ class Person:
         """
         until = time.monotonic() + TIMEOUT
         while time.monotonic() < until:  # The page may still be loading.
-            question = self.page.locator("details.ask:not([open]) > summary").filter(
+            prompt = self.page.locator("details.ask:not([open]) > summary").filter(
                 has_text=re.compile(rf"^\s*{re.escape(self.translate(label))}\s*$")
             )
-            if question.count():
-                question.first.click()
-            for place in (self.page.locator("main"), self.page.locator(".within"), self.page.locator("body")):
+            if prompt.count():
+                prompt.first.click()
+            for region in (
+                self.page.locator("main"),
+                self.page.locator(".within"),
+                self.page.locator("body"),
+            ):
                 for role in ("button", "link"):
-                    matches = place.get_by_role(role, name=self.translate(label), exact=True)
+                    matches = region.get_by_role(role, name=self.translate(label), exact=True)
                     if matches.count():
                         with self.page.expect_navigation():
                             matches.first.click()
@@ -64,8 +68,8 @@ class Person:
 
     def chooses(self, label: str, *, begins: bool = False) -> None:
         """Check a checkbox or radio button by its label or, with *begins*, the start of its label."""
-        words = self.translate(label)
-        name = re.compile(f"^{re.escape(words)}") if begins else words
+        text = self.translate(label)
+        name = re.compile(f"^{re.escape(text)}") if begins else text
         self.page.get_by_label(name, exact=not begins).check()
 
     def picks(self, label: str, option: str) -> None:
@@ -78,9 +82,9 @@ class Person:
         """Upload a file for each exhibit, asserting that the page has *number* file fields."""
         fields = self.page.locator("main input[type=file][name$=file]")
         expect(fields).to_have_count(number)
-        for place, file_field in enumerate(fields.all(), start=1):
-            capture = folder / f"capture-{place}.txt"
-            capture.write_text(f"What the product put out, {place}", encoding="utf-8")
+        for index, file_field in enumerate(fields.all(), start=1):
+            capture = folder / f"capture-{index}.txt"
+            capture.write_text(f"What the product put out, {index}", encoding="utf-8")
             file_field.set_input_files(capture)
 
     def enters_password(self) -> None:
@@ -171,10 +175,10 @@ class Person:
 
     def downloads(self, label: str, panel: str, folder: Path) -> Path:
         """Download the link in *panel* whose label starts with *label*, and return the file's path."""
-        place = self.page.locator("section.panel").filter(
+        section = self.page.locator("section.panel").filter(
             has=self.page.get_by_role("heading", name=self.translate(panel))
         )
-        link = place.get_by_role("link", name=re.compile(f"^{re.escape(self.translate(label))}"))
+        link = section.get_by_role("link", name=re.compile(f"^{re.escape(self.translate(label))}"))
         with self.page.expect_download() as download:
             link.click()
         path = folder / download.value.suggested_filename

@@ -64,6 +64,7 @@ class Coalition:
 
 
 def now() -> str:
+    """Return the current time in Tokyo, formatted for a date and time field."""
     return f"{datetime.now(ZoneInfo('Asia/Tokyo')):%Y-%m-%dT%H:%M}"
 
 
@@ -219,12 +220,12 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
         axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
         assert pages.axe(anonymous.page, axe, first) + pages.check_overflow(anonymous.page, first) == []
 
-        printed = strip_whitespace(extract_pdf_text(second_pdf.read_bytes()))
+        pdf_text = strip_whitespace(extract_pdf_text(second_pdf.read_bytes()))
         count = "Members joining: 3. Withdrawn so far: 1. Total as of this supplement: 10."
-        assert [item for item in (first, count, *joined) if strip_whitespace(item) not in printed] == []
+        assert [item for item in (first, count, *joined) if strip_whitespace(item) not in pdf_text] == []
 
-        fetched = anonymous.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
-        kit = zipfile.ZipFile(io.BytesIO(fetched.body()))
+        response = anonymous.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
+        kit = zipfile.ZipFile(io.BytesIO(response.body()))
         assert [kit.read(pdf.name) == pdf.read_bytes() for pdf in (first_pdf, second_pdf)] == [True, True]
         records = [json.loads(kit.read(f"{item}.record.public.json")) for item in (first, second)]
         named = [item["names"]["en"] for record in records for item in record["signatories"]["named"]]

@@ -49,8 +49,8 @@ def sign_in_member(browser: Browser, portal: RunningPortal, **options) -> Person
 def start_upload(person: Person, works: Path) -> str:
     """Start the upload and return the URL of its progress page."""
     person.opens("/")
-    at = person.page.locator("main a[href^='/campaigns/']").first.get_attribute("href") or ""
-    person.opens(f"/campaigns/{at.split('/')[2]}/works")
+    href = person.page.locator("main a[href^='/campaigns/']").first.get_attribute("href") or ""
+    person.opens(f"/campaigns/{href.split('/')[2]}/works")
     person.page.locator("main input[type=file]").set_input_files(works)
     person.page.locator("main form[enctype] button[type=submit]").first.click()
     person.page.wait_for_url("**/work/*")

@@ -322,7 +322,7 @@ def download_public_letter(naoko: Person, folder: Path) -> Path:
     return letter
 
 
-# --- verifying the letter ------ -------------------------------------------------------------------
+# --- verifying the letter --------------------------------------------------------------------------
 
 
 def assert_letter_lists_signers_and_works(letter: Path) -> None:

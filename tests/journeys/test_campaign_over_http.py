@@ -94,7 +94,7 @@ def installation(request, tmp_path):
     db.set_database(None)
 
 
-def test_a_campaign_from_setup_to_a_verified_letter(installation):
+def test_campaign_runs_over_http_from_setup_to_verified_letter(installation):
     app, first_invitation = installation
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)

@@ -129,16 +129,16 @@ def test_printed_signing_page_contains_consents_digests_and_rule(
     round_id = voting.path("/rounds/*").rpartition("/")[2]
     user.opens(f"/rounds/{round_id}/sign")
     pdf = user.page.pdf(format="A4")
-    printed = strip_whitespace(extract_pdf_text(pdf))
+    pdf_text = strip_whitespace(extract_pdf_text(pdf))
     act = next(act for act in _signatories() if act.person_id == voting.visitors[SIGNER].person_id)
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
-    view = ballot.round
-    wanted = [
+    round_ = ballot.round
+    required = [
         *ballot.line.names.values(),
-        *(text for texts in view.consent_texts["texts"].values() for text in texts.values()),
-        *(view.revision_digest, view.consent_digest, view.frame_digest),
-        *(reword_rule(view.rule_sentence).render(language), view.subject[language], act.person_name),
-        *(view.frame["addressee"]["names"].values()),
+        *(text for texts in round_.consent_texts["texts"].values() for text in texts.values()),
+        *(round_.revision_digest, round_.consent_digest, round_.frame_digest),
+        *(reword_rule(round_.rule_sentence).render(language), round_.subject[language], act.person_name),
+        *(round_.frame["addressee"]["names"].values()),
         *(user.translate(label) for label in ("Your reservation", "Reason for declining", "Abstain")),
     ]
-    assert [expected for expected in wanted if strip_whitespace(expected) not in printed] == []
+    assert [expected for expected in required if strip_whitespace(expected) not in pdf_text] == []

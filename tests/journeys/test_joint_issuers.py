@@ -28,6 +28,7 @@ SIGNERS = {
 
 
 def sign(signer: User, **fields: str) -> None:
+    """Submit the signing form and confirm it with the emailed code."""
     signer.submit_form(**fields)
     run_worker(signer.app)
     outbox = signer.app.extensions["rensho-settings"].outbox_dir

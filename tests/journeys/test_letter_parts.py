@@ -51,14 +51,14 @@ def test_image_and_parts_reach_the_personal_link_and_the_public_page(installatio
     )
     status = staff.open_page(review).submit_form(send="1").path
 
-    sam, stranger = User(app, "sam@northgate.example").follow_mail("/sign/"), app.test_client()
+    sam, anonymous = User(app, "sam@northgate.example").follow_mail("/sign/"), app.test_client()
     assert_in_order(sam.text, "Without prejudice", "Please keep", "are added here", "Enclosure: Survey")
     (link_url,) = list_image_urls(sam.response)
     image = Browser(app).download_file(link_url)
     assert image.startswith(b"\x89PNG")
     query = link_url.partition("?")[2]
-    other = f"of={app.extensions['rensho-house'].files.put(make_image(colour='red'))}"
-    assert stranger.get(link_url.replace(query, other)).status_code == 404
+    other_query = f"of={app.extensions['rensho-house'].files.put(make_image(colour='red'))}"
+    assert anonymous.get(link_url.replace(query, other_query)).status_code == 404
     sign(sam, title="Chair")
     assert sam.download_file(f"/drafts/image?{query}") == image
 
@@ -71,5 +71,5 @@ def test_image_and_parts_reach_the_personal_link_and_the_public_page(installatio
     officer_name = next(iter(record["countersignatures"][0]["names"].values())).split()[-1]
     assert_in_order(public.text, "Without prejudice", "Please keep", "sincerely", officer_name, "Enclosure:")
     (public_url,) = list_image_urls(public.response)
-    assert stranger.get(public_url).data == image
-    assert stranger.get(public_url.replace(query, other)).status_code == 404
+    assert anonymous.get(public_url).data == image
+    assert anonymous.get(public_url.replace(query, other_query)).status_code == 404

@@ -38,7 +38,7 @@ SIGN_LINK, CODE = r"http://\S+/sign/\S+", r"(?m)^\s*\d{6}\s*$"
 
 
 class Journey:
-    """One installation, its mail, and the way in which all its users browse."""
+    """An installation, its mail and its users. With ``plain``, they use the keyboard and no JavaScript."""
 
     def __init__(self, browser, portal, folder, language, *, plain):
         self.browser, self.portal, self.folder, self.language, self.plain = (
@@ -52,6 +52,7 @@ class Journey:
         self.axe = "" if plain else (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
 
     def add_user(self, email, *, checked=True, language=None, **options):
+        """Return a user with a new browser. With *checked*, axe checks each page unless ``plain`` is set."""
         language = language or self.language
         context = self.browser.new_context(
             locale=language, java_script_enabled=not self.plain, reduced_motion="reduce", **options
@@ -151,12 +152,14 @@ def enrol_authenticator(user):
 
 
 def report(row, counts):
+    """Print the counts and assert that they are within ``GOALS[row]``."""
     print(f"\n{row}: {counts} (goal {GOALS[row]})")
     assert counts.is_within(GOALS[row]), f"{row}: {counts}"
 
 
 @pytest.fixture
 def start(browser, tmp_path, portal_env):
+    """Yield a function that starts a journey. Afterwards, assert that no user met a problem."""
     journeys = []
     with running_portal(tmp_path / "portal", **portal_env) as portal:
 
@@ -220,7 +223,7 @@ def test_single_staff_user_can_add_late_signer_and_issue_letter(start, language,
 
 
 @pytest.mark.parametrize("plain", [False, pytest.param(True, marks=pytest.mark.soak)])
-def test_sister_company_and_typo_are_corrected_in_signer_table(start, plain):
+def test_signer_table_adds_similarly_named_company_and_corrects_typo(start, plain):
     journey = start(plain=plain)
     secretary = journey.set_up()
     journey.send_letter(secretary, SIGNERS)

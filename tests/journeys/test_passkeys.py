@@ -68,8 +68,8 @@ class VirtualAuthenticator:
             "WebAuthn.removeCredential",
             {"authenticatorId": self.id, "credentialId": passkey["credentialId"]},
         )
-        known = ("credentialId", "isResidentCredential", "rpId", "privateKey", "userHandle")
-        copy = {key: passkey[key] for key in known} | {"signCount": 0}
+        fields = ("credentialId", "isResidentCredential", "rpId", "privateKey", "userHandle")
+        copy = {key: passkey[key] for key in fields} | {"signCount": 0}
         self.cdp.send("WebAuthn.addCredential", {"authenticatorId": self.id, "credential": copy})
 
 
@@ -180,15 +180,15 @@ def remove_lost_passkey(naoko: Person) -> None:
 def test_replayed_unverified_or_cloned_passkey_is_rejected(browser: Browser, portal: Site) -> None:
     invite_member_to_campaign(create_staff())
     naoko, phone, _recovery_codes = create_user_with_passkey(browser, portal)
-    sent: list[dict[str, str]] = []
+    posted_forms: list[dict[str, str]] = []
     naoko.page.on(
         "request",
         lambda request: (
-            sent.append(request.post_data_json) if request.url.endswith("/sign-in/passkey") else None
+            posted_forms.append(request.post_data_json) if request.url.endswith("/sign-in/passkey") else None
         ),
     )
     sign_in_with_passkey(naoko)
-    assert_replay_is_rejected(naoko, sent[0])
+    assert_replay_is_rejected(naoko, posted_forms[0])
     naoko.opens("/sign-in")
     phone.set_user_verified(False)
     naoko.page.get_by_role("button", name="Sign in with a passkey").click()
@@ -205,11 +205,11 @@ def assert_replay_is_rejected(naoko: Person, sent: dict[str, str]) -> None:
     """Replay a captured assertion, which was valid only once."""
     sign_out(naoko)
     token = naoko.page.locator("main [name=csrf_token]").first.get_attribute("value") or ""
-    again = naoko.page.request.post(
+    response = naoko.page.request.post(
         naoko.home + "/sign-in/passkey", form={"csrf_token": token, "passkey": sent["passkey"]}
     )
-    assert again.status == 422
-    assert "The passkey could not be verified." in again.text()
+    assert response.status == 422
+    assert "The passkey could not be verified." in response.text()
 
 
 def test_sign_in_page_explains_missing_passkey_support(browser: Browser, portal: Site) -> None:

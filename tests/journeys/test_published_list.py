@@ -56,10 +56,10 @@ def sign_from_new_browser(signer: User, **fields: str) -> str:
     """Sign with the link and a code, and return the text of the confirmation page."""
     signer = User(signer.app, signer.email).follow_mail("/sign/")
     assert "appear in the list “Open Shelf”" in signer.text
-    shown = enter_code(signer.submit_form(title="Counsel", **fields)).text
+    confirmation = enter_code(signer.submit_form(title="Counsel", **fields)).text
     press(signer, "Confirm and sign")
     assert signer.path.startswith("/signoffs/")
-    return shown
+    return confirmation
 
 
 def test_letter_cites_published_list_with_confirmed_matches_of_named_members(installation):  # noqa: F811
@@ -84,8 +84,8 @@ def test_letter_cites_published_list_with_confirmed_matches_of_named_members(ins
     sam.submit_form(key=key, do="confirm")
 
     status = staff.open_page(review).submit_form(cites_list="y", send="1").path
-    shown = sign_from_new_browser(sam)
-    assert re.search("2 of your works will be marked.* Salt Meadow Copper Moon Only", shown)
+    confirmation = sign_from_new_browser(sam)
+    assert re.search("2 of your works will be marked.* Salt Meadow Copper Moon Only", confirmation)
     assert "1 of your works will be marked" in sign_from_new_browser(aiko, naming="unnamed")
     press(officer.open_page(status), "Countersign and issue")
     run_worker(app)

@@ -251,7 +251,7 @@ def change_sentence(secretary):
 
 
 def replace_signer(journey, secretary, company):
-    former = open_email(journey, company, SIGN_AGAIN)
+    former_signer = open_email(journey, company, SIGN_AGAIN)
     company.signer, company.email = "Luc Perrin", "luc@phare.example"
     row = secretary.page.get_by_role("row", name=company.name)
     with secretary.page.expect_navigation():
@@ -259,8 +259,8 @@ def replace_signer(journey, secretary, company):
     secretary.fill("Name", company.signer)
     secretary.fill("Email address", company.email)
     secretary.press("Send request")
-    former.open(former.page.url)
-    assert former.problems.pop().startswith("404 ")
+    former_signer.open(former_signer.page.url)
+    assert former_signer.problems.pop().startswith("404 ")
 
 
 def decline(journey, company):
@@ -289,11 +289,11 @@ def check_edition(journey, secretary, edition, companies, named):
     assert [company for company in companies if strip_whitespace(company.name) in text] == named
     for sentence in ("without their permission.", PROPOSED, "We can meet in March."):
         assert strip_whitespace(sentence) in text
-    listed = set().union(*(company.titles for company in named))
+    named_titles = set().union(*(company.titles for company in named))
     rows = list(csv.DictReader(io.StringIO(files["schedule.csv"].decode("utf-8-sig"))))
-    assert sorted(row["title"] for row in rows) == sorted(listed)
+    assert sorted(row["title"] for row in rows) == sorted(named_titles)
     every_title = set().union(*(company.titles for company in companies))
-    assert {title for title in every_title if strip_whitespace(title) in text} == listed
+    assert {title for title in every_title if strip_whitespace(title) in text} == named_titles
 
 
 def send_to_recipient(journey, secretary, relay):
@@ -360,9 +360,9 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, 
     decline(journey, delta)
 
     journey.countersign(secretary)
-    received = send_to_recipient(journey, secretary, relay)
+    attachment = send_to_recipient(journey, secretary, relay)
     secretary.press("All files")
-    assert received == secretary.page.request.get(f"{secretary.page.url}/addressee/letter.pdf").body()
+    assert attachment == secretary.page.request.get(f"{secretary.page.url}/addressee/letter.pdf").body()
     check_edition(journey, secretary, "addressee", companies, [harbour, northgate, aoba, phare])
     check_edition(journey, secretary, "public", companies, [harbour, aoba, phare])
     expand(secretary, "Publish letter")

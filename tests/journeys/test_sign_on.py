@@ -28,7 +28,8 @@ EVERYONE = (HARBOUR, NORTHGATE, TIDE, AOBA, REJECTED, VALLEY, KUMO)
 
 
 def list_named(text):
-    return [one for one in EVERYONE if strip_whitespace(one.name) in strip_whitespace(text)]
+    """Return the companies whose names appear in *text*."""
+    return [company for company in EVERYONE if strip_whitespace(company.name) in strip_whitespace(text)]
 
 
 def send_with_link(journey, secretary):
@@ -124,9 +125,9 @@ def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_i
 
     expand(secretary, "Close signing now")
     secretary.press("Close signing now")
-    early = visit(journey, KUMO, link)
-    early.see("The letter is not open for signature at the moment")
-    assert early.problems.pop().startswith("404 ")
+    visitor = visit(journey, KUMO, link)
+    visitor.see("The letter is not open for signature at the moment")
+    assert visitor.problems.pop().startswith("404 ")
     journey.countersign(secretary)
     original = check_files(secretary, [HARBOUR, NORTHGATE, TIDE, AOBA])
     for user in (tide, aoba):
@@ -144,7 +145,7 @@ def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_i
     aoba.press("Public page")
     tide.open(tide.page.url)
     tide.press("Public page")
-    public_page, reader = tide.page.url, tide.page.locator("main")
+    public_page, content = tide.page.url, tide.page.locator("main")
     for company in (VALLEY, KUMO):
         ask_to_sign(journey, company, public_page, is_public_page=True)
 
@@ -152,7 +153,7 @@ def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_i
     secretary.take_counts()
     decide(secretary, [VALLEY, KUMO], "Accept selected")
     tide.open(public_page)
-    assert list_named(reader.inner_text()) == [HARBOUR, NORTHGATE, TIDE, AOBA]
+    assert list_named(content.inner_text()) == [HARBOUR, NORTHGATE, TIDE, AOBA]
     receipts += [download_receipt(journey, company)[1] for company in (VALLEY, KUMO)]
     with secretary.page.expect_navigation():
         secretary.activate(secretary.page.locator("#to-do a[href*='/rounds/']").first)
@@ -169,7 +170,7 @@ def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_i
 
     tide.open(public_page)
     tide.see("6 companies have signed")
-    assert list_named(reader.inner_text()) == [HARBOUR, NORTHGATE, TIDE, AOBA, VALLEY, KUMO]
+    assert list_named(content.inner_text()) == [HARBOUR, NORTHGATE, TIDE, AOBA, VALLEY, KUMO]
     supporters = tide.page.locator("#supporters").inner_text()
     assert list_named(supporters.partition("Added on")[2]) == [VALLEY, KUMO]
     assert supporters.count(LOCATION) == 4

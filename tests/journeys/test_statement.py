@@ -43,7 +43,7 @@ def check_pages(*users: Browser) -> None:
             if response.status_code >= 400:
                 problems.append((url, response.status, result.led_to.get(url)))
             elif response.mimetype == "text/html" and not url.startswith(GENERAL_PAGES):
-                problems += [(url, found[0]) for found in RECIPIENT_WORDING.finditer(response.text)]
+                problems += [(url, match[0]) for match in RECIPIENT_WORDING.finditer(response.text)]
     assert not problems, "\n".join(map(str, problems))
 
 
