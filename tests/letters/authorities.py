@@ -85,7 +85,7 @@ class FakeAuthorities:
 
     def issue(self, common, key, *, usage=None, ends=None):
         """Issue a certificate that names this server's CRL and OCSP URLs."""
-        more = [
+        extensions = [
             x509.CRLDistributionPoints(
                 [x509.DistributionPoint([x509.UniformResourceIdentifier(self.url + "crl")], None, None, None)]
             ),
@@ -98,10 +98,10 @@ class FakeAuthorities:
             ),
         ]
         if usage:
-            more.append(x509.ExtendedKeyUsage([usage]))
-        return self._certificate(common, key.public_key(), *more, ends=ends)
+            extensions.append(x509.ExtendedKeyUsage([usage]))
+        return self._certificate(common, key.public_key(), *extensions, expires=ends)
 
-    def _certificate(self, common, public_key, *more, ca=False, ends=None):
+    def _certificate(self, common_name, public_key, *extensions, ca=False, expires=None):
         now = datetime.now(UTC)
         usage = dict.fromkeys(
             ("key_encipherment", "data_encipherment", "key_agreement", "encipher_only", "decipher_only"),
@@ -115,12 +115,12 @@ class FakeAuthorities:
         }
         builder = (
             x509.CertificateBuilder()
-            .subject_name(make_x509_name(common))
+            .subject_name(make_x509_name(common_name))
             .issuer_name(make_x509_name("Root for tests"))
             .public_key(public_key)
             .serial_number(x509.random_serial_number())
             .not_valid_before(now - YEARS)
-            .not_valid_after(ends or now + YEARS)
+            .not_valid_after(expires or now + YEARS)
             .add_extension(x509.BasicConstraints(ca, None), critical=True)
             .add_extension(x509.KeyUsage(**usage), critical=True)
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
@@ -128,7 +128,7 @@ class FakeAuthorities:
                 x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False
             )
         )
-        for extension in more:
+        for extension in extensions:
             builder = builder.add_extension(extension, critical=isinstance(extension, x509.ExtendedKeyUsage))
         return builder.sign(self.root_key, hashes.SHA256())
 

@@ -44,21 +44,21 @@ def run_until_crash(work: Callable[[], None], last: int | None) -> tuple[bool, s
     Return whether it was killed and a description of that point. If *last* is None, it is not killed and the
     text is the number of crash points.
     """
-    reading, writing = os.pipe()
+    read_fd, write_fd = os.pipe()
     child = os.fork()
     if child == 0:
         status = 1
         try:
-            os.close(reading)
+            os.close(read_fd)
             sys.dont_write_bytecode = True  # Otherwise first imports would add crash points.
-            crash_points = CrashPoints(last, writing)
+            crash_points = CrashPoints(last, write_fd)
             work()
-            os.write(writing, str(crash_points.count).encode())
+            os.write(write_fd, str(crash_points.count).encode())
             status = 0
         finally:
             os._exit(status)  # Skip the parent test's cleanup handlers.
-    os.close(writing)
-    with os.fdopen(reading, "rb") as pipe:
+    os.close(write_fd)
+    with os.fdopen(read_fd, "rb") as pipe:
         report = pipe.read().decode()
     _, status = os.waitpid(child, 0)
     killed = os.WIFSIGNALED(status) and os.WTERMSIG(status) == signal.SIGKILL

@@ -46,12 +46,12 @@ def cite_list(session, act, *, campaign_id: str) -> None:
 
 def answer_match(session, act, *, campaign_id: str, title: str, confirm: bool) -> None:
     """Answer the acting member's possible match for this title."""
-    own = sa.select(ListMatch.key).filter_by(member_id=act.member_id, title=title)
+    query = sa.select(ListMatch.key).filter_by(member_id=act.member_id, title=title)
     published_lists.answer_matches(
         session,
         act,
         campaign_id=campaign_id,
         member_id=act.member_id,
-        keys=set(session.scalars(own)),
+        keys=set(session.scalars(query)),
         confirm=confirm,
     )

@@ -35,7 +35,7 @@ AT = datetime(2026, 11, 20, 9, 41, 7, tzinfo=UTC)
 def ignore_progress(_done: int, _total: int) -> None: ...
 
 
-# --- ZIP building - -------------------------------------------------------------------------------
+# --- ZIP building ---------------------------------------------------------------------------------
 
 names = st.text(st.sampled_from("ab/-._0"), min_size=1, max_size=12)
 
@@ -81,7 +81,7 @@ def test_file_extension_is_lowercased_or_dropped_if_unsafe(name, extension):
     assert bundle_archive.get_safe_extension(name) == extension
 
 
-# --- from a letter --------------------------------------------------------------------------------
+# --- bundles of a letter --------------------------------------------------------------------------
 
 
 @pytest.fixture
@@ -120,12 +120,12 @@ def test_sealing_task_reports_progress_and_links_to_the_letter(reserved, install
     assert (get_seal_task(issue).state, get_seal_task(issue).percent) == (TaskState.waiting, 0)
     snapshots = []
 
-    def slow(*args, **kwargs):
+    def record_then_seal(*args, **kwargs):
         snapshots.append(get_seal_task(issue))
-        return sealing(*args, **kwargs)
+        return real_seal_pdf(*args, **kwargs)
 
-    sealing = issuance.seal_pdf
-    monkeypatch.setattr(issuance, "seal_pdf", slow)
+    real_seal_pdf = issuance.seal_pdf
+    monkeypatch.setattr(issuance, "seal_pdf", record_then_seal)
     monkeypatch.setattr("portal.tasks.runner.PROGRESS_INTERVAL", 0)
     app.make_worker(installation).drain(scenario.staff.at)
     assert [(item.state, item.step) for item in snapshots] == [(TaskState.running, 1), (TaskState.running, 3)]
@@ -201,7 +201,7 @@ def test_member_bundle_has_the_public_edition_and_only_its_own_receipt(reserved,
 
 
 @pytest.mark.integration
-def test_bundles_hold_the_exhibits_that_the_vote_froze(database, make_scenario, installation):
+def test_bundle_exhibits_ignore_changes_made_after_the_round_opened(database, make_scenario, installation):
     scenario = make_scenario(3, officers=1)
     exhibits = db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id)
     for exhibit in exhibits:
@@ -238,11 +238,11 @@ def test_shared_addressee_edition_is_available_only_to_signers(reserved, install
     scenario, issue = reserved
     worker = app.make_worker(installation)
     worker.drain(scenario.staff.at)
-    signed, _, non_signer = scenario.signatories.values()
+    signer, _, non_signer = scenario.signatories.values()
     with db.transaction() as session:
-        allowed = json.dumps({"members_get_addressee_edition": True})
-        session.execute(sa.text("UPDATE association SET settings = :allowed"), {"allowed": allowed})
-    assert db.read(letters.get_edition, signed, issue_id=issue.id, name="addressee")
+        settings_json = json.dumps({"members_get_addressee_edition": True})
+        session.execute(sa.text("UPDATE association SET settings = :allowed"), {"allowed": settings_json})
+    assert db.read(letters.get_edition, signer, issue_id=issue.id, name="addressee")
     with pytest.raises(NotFound):
         db.read(letters.get_edition, non_signer, issue_id=issue.id, name="addressee")
     assert b"letter.addressee.pdf" not in build_bundle(non_signer, issue, worker, installation)

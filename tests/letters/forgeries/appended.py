@@ -82,9 +82,9 @@ def a_rubber_stamp(letter: GenuineLetter) -> bytes:
     """A stamp annotation covers the page, and annotations are often allowed after signing."""
 
     def change(writer: Any) -> None:
-        picture = writer.add_object(make_form_xobject(PAINT))
+        appearance = writer.add_object(make_form_xobject(PAINT))
         stamp = make_pdf_dictionary(
-            Type=name("/Annot"), Subtype=name("/Stamp"), AP=make_pdf_dictionary(N=picture)
+            Type=name("/Annot"), Subtype=name("/Stamp"), AP=make_pdf_dictionary(N=appearance)
         )
         writer.register_annotation(get_first_page(writer), writer.add_object(stamp))
 
@@ -191,12 +191,12 @@ def removed_page(letter: GenuineLetter) -> bytes:
 def added_page(letter: GenuineLetter) -> bytes:
     """A page of terms that nobody approved is added at the end."""
 
-    def more(kids: list[Any], writer: Any) -> list[Any]:
+    def append_page(kids: list[Any], writer: Any) -> list[Any]:
         box = generic.ArrayObject(generic.NumberObject(n) for n in (0, 0, 595, 842))
         page = make_pdf_dictionary(Type=name("/Page"), Parent=writer.root.raw_get("/Pages"), MediaBox=box)
         return [*kids, writer.add_object(page)]
 
-    return change_pages(letter.pdf, more)
+    return change_pages(letter.pdf, append_page)
 
 
 @appending_forgery
@@ -289,8 +289,8 @@ def an_update_in_object_streams(letter: GenuineLetter) -> bytes:
 
     def change(writer: Any) -> None:
         writer.stream_xrefs = True
-        packed = writer.prepare_object_stream()
+        object_stream = writer.prepare_object_stream()
         writer.add_stream_to_page(0, writer.add_object(make_content_stream(PAINT)))
-        writer.add_object(make_pdf_dictionary(Title=text("x")), obj_stream=packed)
+        writer.add_object(make_pdf_dictionary(Title=text("x")), obj_stream=object_stream)
 
     return append_revision(letter.pdf, change)

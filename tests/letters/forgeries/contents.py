@@ -44,12 +44,12 @@ def render_with_attachments(
 def add_fake_signatory(projection: Mapping[str, Any]) -> dict[str, Any]:
     """Return the record with an extra company that never approved."""
     signatories = projection["signatories"]
-    giant = {
+    fake = {
         **signatories["named"][0],
         "position": len(signatories["named"]) + 1,
         "names": {"en": "Harbour Giant Studios, Inc.", "ja": "港湾巨大撮影所"},
     }
-    changed = {**signatories, "total": signatories["total"] + 1, "named": [*signatories["named"], giant]}
+    changed = {**signatories, "total": signatories["total"] + 1, "named": [*signatories["named"], fake]}
     return {**projection, "signatories": changed}
 
 
@@ -97,11 +97,14 @@ def merged_editions(letter: GenuineLetter) -> bytes:
 def added_supporter(letter: GenuineLetter) -> bytes:
     """The pages list a supporter that never signed, and the members are untouched."""
     projection, schedule = letter.own.projection, letter.own.schedule
-    signed = projection["signatories"]
-    supporters = signed.get("supporters", [])
+    signatories = projection["signatories"]
+    supporters = signatories.get("supporters", [])
     fake = {"position": len(supporters) + 1, "names": {"en": "Harbour Giant Guild"}, "language": "en"}
-    added = {"supporters": [*supporters, fake], "supporters_total": signed.get("supporters_total", 0) + 1}
-    forged = {**projection, "signatories": signed | added}
+    added = {
+        "supporters": [*supporters, fake],
+        "supporters_total": signatories.get("supporters_total", 0) + 1,
+    }
+    forged = {**projection, "signatories": signatories | added}
     return reseal_letter(letter, render_with_attachments(forged, schedule, embed=(projection, schedule)))
 
 
@@ -109,11 +112,11 @@ def added_supporter(letter: GenuineLetter) -> bytes:
 def swapped_supporter(letter: GenuineLetter) -> bytes | None:
     """The pages and counts are as issued, but programs that read the record find another supporter."""
     projection, schedule = letter.own.projection, letter.own.schedule
-    if "supporters" not in (signed := projection["signatories"]):
+    if "supporters" not in (signatories := projection["signatories"]):
         return None
-    first, *rest = signed["supporters"]
+    first, *rest = signatories["supporters"]
     swapped = [{**first, "names": {"en": "Harbour Giant Guild"}}, *rest]
-    forged = {**projection, "signatories": {**signed, "supporters": swapped}}
+    forged = {**projection, "signatories": {**signatories, "supporters": swapped}}
     return reseal_letter(letter, render_with_attachments(projection, schedule, embed=(forged, schedule)))
 
 

@@ -124,17 +124,17 @@ def make_log_proofs(entries: list[bytes], signer: Signer = LOG) -> list[str]:
     """Return a proof for each entry, from one log that holds them in this order."""
     nodes: dict[tuple[int, int], bytes] = {}
 
-    def read(level: int, place: int) -> bytes:
-        return nodes[level, place]
+    def read(level: int, index: int) -> bytes:
+        return nodes[level, index]
 
     for size, entry in enumerate(entries):
-        for level, place, value in merkle.append_leaf(size, merkle.leaf_hash(entry), read):
-            nodes[level, place] = value
+        for level, index, value in merkle.append_leaf(size, merkle.leaf_hash(entry), read):
+            nodes[level, index] = value
     size = len(entries)
     note = sign_checkpoint(signer, size, merkle.compute_root(size, read))
     return [
-        TlogProof(place, tuple(merkle.prove_inclusion(place, size, read)), note, entry).text()
-        for place, entry in enumerate(entries)
+        TlogProof(index, tuple(merkle.prove_inclusion(index, size, read)), note, entry).text()
+        for index, entry in enumerate(entries)
     ]
 
 
@@ -184,6 +184,6 @@ def get_genuine_letters() -> tuple[GenuineLetter, ...]:
         issues.append({edition: make_sealed_edition(record, works, edition) for edition in EditionKind})
     proofs = make_log_proofs([make_issue_entry(issue) for issue in issues])
     return tuple(
-        GenuineLetter(shape[0], editions, shape[1], proof)
-        for shape, editions, proof in zip(LETTER_SPECS, issues, proofs, strict=True)
+        GenuineLetter(spec[0], editions, spec[1], proof)
+        for spec, editions, proof in zip(LETTER_SPECS, issues, proofs, strict=True)
     )

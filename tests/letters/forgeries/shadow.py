@@ -48,10 +48,10 @@ def add_overlay(pdf: bytes, code: bytes) -> tuple[bytes, int]:
     numbers = []
 
     def change(writer: Any) -> None:
-        cover = writer.add_object(make_form_xobject(code))
-        numbers.append(cover.idnum)
+        overlay = writer.add_object(make_form_xobject(code))
+        numbers.append(overlay.idnum)
         stamp = make_pdf_dictionary(
-            Type=name("/Annot"), Subtype=name("/Stamp"), AP=make_pdf_dictionary(N=cover)
+            Type=name("/Annot"), Subtype=name("/Stamp"), AP=make_pdf_dictionary(N=overlay)
         )
         writer.register_annotation(get_first_page(writer), writer.add_object(stamp))
 
@@ -72,10 +72,10 @@ def shadow_hide_as_sealed(letter: GenuineLetter) -> ForgedFile:
 @forgery(StepName.coverage, "not covered")
 def shadow_hide(letter: GenuineLetter) -> ForgedFile:
     """After sealing, the overlay is emptied to reveal the text beneath it."""
-    prepared, cover = add_overlay(letter.own.unsealed, PAINT)
-    nothing = {cover: PICTURE % (1, b" ")}
+    prepared, number = add_overlay(letter.own.unsealed, PAINT)
+    objects = {number: PICTURE % (1, b" ")}
     return issue_prepared_pdf(
-        letter, prepared, lambda pdf: append_raw_objects(pdf, nothing, trailer=get_trailer_entries(pdf))
+        letter, prepared, lambda pdf: append_raw_objects(pdf, objects, trailer=get_trailer_entries(pdf))
     )
 
 
@@ -84,17 +84,17 @@ def add_text_field(pdf: bytes) -> tuple[bytes, int]:
     numbers = []
 
     def change(writer: Any) -> None:
-        look = writer.add_object(make_form_xobject(b"BT ET"))
+        appearance = writer.add_object(make_form_xobject(b"BT ET"))
         entries = {
             "FT": name("/Tx"),
             "T": text("demand"),
             "V": text("Stop"),
-            "AP": make_pdf_dictionary(N=look),
+            "AP": make_pdf_dictionary(N=appearance),
         }
         field = writer.add_object(
             make_pdf_dictionary(Type=name("/Annot"), Subtype=name("/Widget"), **entries)
         )
-        numbers.append(look.idnum)
+        numbers.append(appearance.idnum)
         writer.register_annotation(get_first_page(writer), field)
 
     return append_revision(pdf, change, quietly=True), numbers[0]
@@ -109,10 +109,10 @@ def shadow_replace_as_sealed(letter: GenuineLetter) -> ForgedFile:
 @forgery(StepName.coverage, "not covered")
 def shadow_replace(letter: GenuineLetter) -> ForgedFile:
     """After sealing, the field's appearance changes while the value that validators compare does not."""
-    prepared, look = add_text_field(letter.own.unsealed)
-    other = {look: PICTURE % (len(PAINT), PAINT)}
+    prepared, number = add_text_field(letter.own.unsealed)
+    objects = {number: PICTURE % (len(PAINT), PAINT)}
     return issue_prepared_pdf(
-        letter, prepared, lambda pdf: append_raw_objects(pdf, other, trailer=get_trailer_entries(pdf))
+        letter, prepared, lambda pdf: append_raw_objects(pdf, objects, trailer=get_trailer_entries(pdf))
     )
 
 
@@ -120,7 +120,7 @@ def shadow_replace(letter: GenuineLetter) -> ForgedFile:
 def shadow_replace_by_font(letter: GenuineLetter) -> ForgedFile:
     """After sealing, a font is replaced so that the same character codes show other text."""
 
-    def other_letters(pdf: bytes) -> bytes:
+    def replace_font(pdf: bytes) -> bytes:
         def change(writer: Any) -> None:
             fonts = get_first_page(writer).get_object()["/Resources"]["/Font"]
             font = fonts[next(iter(fonts))]
@@ -129,7 +129,7 @@ def shadow_replace_by_font(letter: GenuineLetter) -> ForgedFile:
 
         return append_revision(pdf, change, quietly=True)
 
-    return issue_prepared_pdf(letter, letter.own.unsealed, other_letters)
+    return issue_prepared_pdf(letter, letter.own.unsealed, replace_font)
 
 
 def add_unreferenced_content(letter: GenuineLetter) -> tuple[bytes, bytes, int]:
@@ -143,24 +143,24 @@ def add_unreferenced_content(letter: GenuineLetter) -> tuple[bytes, bytes, int]:
 def shadow_hide_and_replace_as_sealed(letter: GenuineLetter) -> ForgedFile:
     """The alternative text is sealed with the letter, in an object that no xref table refers to."""
     smuggled, pdf, _ = add_unreferenced_content(letter)
-    place = pdf.rindex(b"startxref")
-    return issue_prepared_pdf(letter, smuggled + pdf[place:])
+    offset = pdf.rindex(b"startxref")
+    return issue_prepared_pdf(letter, smuggled + pdf[offset:])
 
 
 @forgery(StepName.coverage, "not covered")
 def shadow_hide_and_replace(letter: GenuineLetter) -> ForgedFile:
     """After sealing, only a new xref table is added, pointing to text that is already sealed."""
     smuggled, pdf, number = add_unreferenced_content(letter)
-    place = smuggled.rindex(b"%d 0 obj" % number)
+    offset = smuggled.rindex(b"%d 0 obj" % number)
 
-    def other_table(sealed: bytes) -> bytes:
-        begin = len(sealed)
-        table = b"xref\n%d 1\n%010d 00000 n \n" % (number, place)
-        end = b"trailer\n<< %s /Prev %s >>\nstartxref\n%d\n%%%%EOF\n"
+    def append_xref(sealed: bytes) -> bytes:
+        xref_offset = len(sealed)
+        table = b"xref\n%d 1\n%010d 00000 n \n" % (number, offset)
+        trailer = b"trailer\n<< %s /Prev %s >>\nstartxref\n%d\n%%%%EOF\n"
         prev = sealed[sealed.rindex(b"startxref") + 9 :].split()[0]
-        return sealed + table + end % (get_trailer_entries(sealed), prev, begin)
+        return sealed + table + trailer % (get_trailer_entries(sealed), prev, xref_offset)
 
-    return issue_prepared_pdf(letter, smuggled + pdf[pdf.rindex(b"startxref") :], other_table)
+    return issue_prepared_pdf(letter, smuggled + pdf[pdf.rindex(b"startxref") :], append_xref)
 
 
 @forgery(StepName.record, "added during sealing")

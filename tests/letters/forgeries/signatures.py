@@ -69,8 +69,8 @@ def invalid_byte_range(letter: GenuineLetter) -> bytes:
 @forgery(StepName.signature, UNREADABLE)
 def a_signature_of_zeros(letter: GenuineLetter) -> bytes:
     """With no signature data to check, no check fails."""
-    place = get_seal_range(letter.pdf)
-    return letter.pdf[: place.start + 1] + b"0" * (place.end - place.start - 2) + letter.pdf[place.end - 1 :]
+    gap = get_seal_range(letter.pdf)
+    return letter.pdf[: gap.start + 1] + b"0" * (gap.end - gap.start - 2) + letter.pdf[gap.end - 1 :]
 
 
 @forgery(StepName.signature, "exactly one signer")
@@ -99,12 +99,12 @@ def an_update_without_trailer(letter: GenuineLetter) -> bytes:
 @forgery(StepName.signature, "2 signatures")
 def an_update_with_the_signature_copied(letter: GenuineLetter) -> bytes:
     """The last revision holds a valid signature: a copy of the old one, over the old ranges."""
-    place = get_seal_range(letter.pdf)
+    gap = get_seal_range(letter.pdf)
     copy = (
         b"<< /Type /Sig "
         + get_raw_byte_range(letter.pdf)
         + b" /Contents "
-        + letter.pdf[place.start : place.end]
+        + letter.pdf[gap.start : gap.end]
         + b" >>"
     )
     number = int(get_trailer_entries(letter.pdf).split()[-1])
@@ -117,11 +117,11 @@ def an_update_with_the_signature_copied(letter: GenuineLetter) -> bytes:
 
 def wrap_signature(pdf: bytes, inner: bytes) -> bytes:
     """Insert *inner* before the second signed range, and add a byte range that skips over it."""
-    place = get_seal_range(pdf)
-    head, tail = pdf[: place.end], pdf[place.end :]
+    gap = get_seal_range(pdf)
+    head, tail = pdf[: gap.end], pdf[gap.end :]
     template = b" /ByteRange [0 %d %d %d] >>\nendobj\n"
-    moved = len(head) + len(template % (place.start, 10**9, len(tail))) + len(inner)
-    between = (template % (place.start, moved, len(tail))).ljust(moved - len(head) - len(inner))
+    offset = len(head) + len(template % (gap.start, 10**9, len(tail))) + len(inner)
+    between = (template % (gap.start, offset, len(tail))).ljust(offset - len(head) - len(inner))
     return head + between + inner + tail
 
 
@@ -135,15 +135,11 @@ def a_wrapped_signature(letter: GenuineLetter) -> bytes:
 @forgery(StepName.signature, UNREADABLE)
 def a_signature_wrapped_in_its_own_gap(letter: GenuineLetter) -> bytes:
     """The signature placeholder is not signed and has space for an object after the signature."""
-    place = get_seal_range(letter.pdf)
-    contents = letter.pdf[place.start : place.end].rstrip(b">").rstrip(b"0")
+    gap = get_seal_range(letter.pdf)
+    contents = letter.pdf[gap.start : gap.end].rstrip(b">").rstrip(b"0")
     contents += b"0" * (len(contents) % 2 == 0) + b">"
     hidden = b"/Note (" + b"x" * 40 + b")"
-    return (
-        letter.pdf[: place.start]
-        + (contents + hidden).ljust(place.end - place.start)
-        + letter.pdf[place.end :]
-    )
+    return letter.pdf[: gap.start] + (contents + hidden).ljust(gap.end - gap.start) + letter.pdf[gap.end :]
 
 
 # --- Other signatures ---
@@ -205,8 +201,8 @@ def altered_text_with_the_old_seal(letter: GenuineLetter) -> bytes:
     fewer = {"total": signatories["total"], "named": signatories["named"][:-1]}
     forged = render_unsealed({**edition.projection, "signatories": fewer}, edition.schedule)
     # Pad it to the original length, so that the seal's xref offsets remain valid.
-    place = forged.rindex(b"startxref")
-    forged = forged[:place] + b" " * (len(edition.unsealed) - len(forged)) + forged[place:]
+    offset = forged.rindex(b"startxref")
+    forged = forged[:offset] + b" " * (len(edition.unsealed) - len(forged)) + forged[offset:]
     return forged + letter.pdf[len(edition.unsealed) :]
 
 
@@ -218,8 +214,8 @@ def the_right_digest_in_the_old_signature(letter: GenuineLetter) -> bytes:
     changed[7] = ord("3") if changed[7] != ord("3") else ord("4")
     from hashlib import sha256
 
-    place = get_seal_range(letter.pdf)
-    digest = sha256(changed[: place.start] + changed[place.end :]).digest()
+    gap = get_seal_range(letter.pdf)
+    digest = sha256(changed[: gap.start] + changed[gap.end :]).digest()
     for attribute in signature["content"]["signer_infos"][0]["signed_attrs"]:
         if attribute["type"].native == "message_digest":
             attribute["values"] = [digest]
@@ -264,12 +260,12 @@ def _seal_as_forger(letter: GenuineLetter) -> bytes:
 @forgery(StepName.signature, "unexpected trailing data")
 def data_in_signature_padding(letter: GenuineLetter) -> bytes:
     """Data hidden in the signature's padding does not invalidate it."""
-    place = get_seal_range(letter.pdf)
-    return letter.pdf[: place.end - 5] + b"CAFE" + letter.pdf[place.end - 1 :]
+    gap = get_seal_range(letter.pdf)
+    return letter.pdf[: gap.end - 5] + b"CAFE" + letter.pdf[gap.end - 1 :]
 
 
 @forgery(StepName.coverage, "between the signed byte ranges")
 def lowercase_hex_signature(letter: GenuineLetter) -> bytes:
     """Lower-case hex gives a "genuine" file whose digest is not in the register."""
-    place = get_seal_range(letter.pdf)
-    return letter.pdf[: place.start] + letter.pdf[place.start : place.end].lower() + letter.pdf[place.end :]
+    gap = get_seal_range(letter.pdf)
+    return letter.pdf[: gap.start] + letter.pdf[gap.start : gap.end].lower() + letter.pdf[gap.end :]

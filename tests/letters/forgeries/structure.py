@@ -56,11 +56,11 @@ def two_sealed_letters_in_one_file(letter: GenuineLetter) -> bytes:
 def redirected_xref_entry(letter: GenuineLetter) -> bytes:
     """No text changes, but the xref entry for the first page's content points to another object."""
     pdf, number = letter.pdf, get_first_content_number(letter.pdf)
-    place = re.search(rb"\n%d 0 obj" % number, pdf)
-    other = re.search(rb"\n%d 0 obj" % (number + 1), pdf)
-    assert place
-    assert other
-    old, new = (b"%010d 00000 n" % (match.start() + 1) for match in (place, other))
+    content = re.search(rb"\n%d 0 obj" % number, pdf)
+    next_object = re.search(rb"\n%d 0 obj" % (number + 1), pdf)
+    assert content
+    assert next_object
+    old, new = (b"%010d 00000 n" % (match.start() + 1) for match in (content, next_object))
     assert old in pdf
     return pdf.replace(old, new, 1)
 
@@ -68,17 +68,17 @@ def redirected_xref_entry(letter: GenuineLetter) -> bytes:
 @forgery(StepName.signature, CHANGED)
 def startxref_to_older_revision(letter: GenuineLetter) -> bytes:
     """The final startxref sends viewers to the revision before the seal."""
-    places = re.findall(rb"startxref\s+(\d+)", letter.pdf)
-    last = letter.pdf.rindex(places[-1])
-    return letter.pdf[:last] + places[0].rjust(len(places[-1]), b"0") + letter.pdf[last + len(places[-1]) :]
+    offsets = re.findall(rb"startxref\s+(\d+)", letter.pdf)
+    at = letter.pdf.rindex(offsets[-1])
+    return letter.pdf[:at] + offsets[0].rjust(len(offsets[-1]), b"0") + letter.pdf[at + len(offsets[-1]) :]
 
 
 @forgery(StepName.signature, UNREADABLE)
 def duplicate_object_number(letter: GenuineLetter) -> bytes:
     """An object is duplicated in the signed range. Some viewers use the first, others the last."""
-    twice = b"%d 0 obj\n%s\nendobj\n" % (get_first_content_number(letter.pdf), make_raw_stream(PAINT))
-    place = letter.pdf.index(b"xref\n")
-    return letter.pdf[:place] + twice + letter.pdf[place:]
+    duplicate = b"%d 0 obj\n%s\nendobj\n" % (get_first_content_number(letter.pdf), make_raw_stream(PAINT))
+    offset = letter.pdf.index(b"xref\n")
+    return letter.pdf[:offset] + duplicate + letter.pdf[offset:]
 
 
 @forgery(StepName.signature, CHANGED)

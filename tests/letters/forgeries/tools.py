@@ -61,23 +61,23 @@ def get_first_page(writer: Any) -> Any:
 
 
 def get_seal_range(pdf: bytes) -> SignatureRange:
-    """Return the byte range of the only signature."""
-    (place,) = find_signatures(pdf)
-    return place
+    """Return the position of the only signature: the gap between the signed byte ranges."""
+    (gap,) = find_signatures(pdf)
+    return gap
 
 
 def parse_cms(pdf: bytes) -> Any:
     """Parse the signature's CMS (RFC 5652), for modification."""
-    place = get_seal_range(pdf)
-    return cms.ContentInfo.load(bytes.fromhex(pdf[place.start + 1 : place.end - 1].decode()))
+    gap = get_seal_range(pdf)
+    return cms.ContentInfo.load(bytes.fromhex(pdf[gap.start + 1 : gap.end - 1].decode()))
 
 
 def replace_cms(pdf: bytes, der: bytes) -> bytes:
     """Replace the signature in *pdf* with *der*, padded with zeros as usual."""
-    place = get_seal_range(pdf)
-    capacity = place.end - place.start - 2
+    gap = get_seal_range(pdf)
+    capacity = gap.end - gap.start - 2
     assert len(der) * 2 <= capacity, (len(der) * 2, capacity)
-    return pdf[: place.start + 1] + der.hex().upper().ljust(capacity, "0").encode() + pdf[place.end - 1 :]
+    return pdf[: gap.start + 1] + der.hex().upper().ljust(capacity, "0").encode() + pdf[gap.end - 1 :]
 
 
 def make_timestamp_token(signature: bytes, at: datetime) -> Any:
@@ -137,17 +137,17 @@ def append_raw_objects(
     pdf: bytes, objects: Mapping[int, bytes], *, trailer: bytes | None, table: bool = True
 ) -> bytes:
     """Append raw objects, optionally omitting the xref table or trailer that the standard requires."""
-    out, places = bytearray(pdf), {}
+    out, offsets = bytearray(pdf), {}
     for number, body in sorted(objects.items()):
-        places[number] = len(out)
+        offsets[number] = len(out)
         out += b"%d 0 obj\n%s\nendobj\n" % (number, body)
-    begin = len(out)
+    start = len(out)
     if table:
         out += b"xref\n" + b"".join(
-            b"%d 1\n%010d 00000 n \n" % (number, place) for number, place in places.items()
+            b"%d 1\n%010d 00000 n \n" % (number, offset) for number, offset in offsets.items()
         )
     if trailer is not None:
-        out += b"trailer\n<< %s /Prev %d >>\nstartxref\n%d\n%%%%EOF\n" % (trailer, get_startxref(pdf), begin)
+        out += b"trailer\n<< %s /Prev %d >>\nstartxref\n%d\n%%%%EOF\n" % (trailer, get_startxref(pdf), start)
     return bytes(out)
 
 

@@ -142,7 +142,7 @@ class LetterMachine(CheckedCampaign):
     # --- The main path ---
 
     def advance(self) -> None:
-        """Take the next step towards a published letter, or use an exit if the portal blocks it."""
+        """Take the next step towards a published letter, or start over if the portal blocks it."""
         match self.stage:
             case "none" | "published" | "withdrawn":
                 self.start_letter(HARMLESS)
@@ -181,28 +181,28 @@ class LetterMachine(CheckedCampaign):
 
     def open_vote(self) -> bool:
         deadline = self.now + timedelta(days=14)
-        view = self.attempt(
+        round_ = self.attempt(
             signoffs.open_round, self.staff, letter_id=self.letter_id, rule=RULE, deadline=deadline
         )
-        if view:
+        if round_:
             ids = db.read(
-                lambda session, _: {line.member_id for line in signoffs.get_roll(session, view.id)},
+                lambda session, _: {line.member_id for line in signoffs.get_roll(session, round_.id)},
                 self.staff,
             )
             self.vote = oracle.Vote(
-                view.id, {who for who, user in self.signatories.items() if user.member_id in ids}
+                round_.id, {who for who, user in self.signatories.items() if user.member_id in ids}
             )
             self.note_contested_titles()
             self.cited = self.cited if self.is_supplement else self.matches
             if self.cited is not None:
-                self.vote.marks = {key for key, sure in self.cited.items() if sure or key in self.confirmed}
-        return bool(view)
+                self.vote.marks = {key for key, by_id in self.cited.items() if by_id or key in self.confirmed}
+        return bool(round_)
 
     def collect_approvals(self) -> None:
         """Let companies approve until there are enough, or else close the vote."""
-        silent = sorted(self.vote.roll - self.vote.approvals.keys())
-        wanted = silent[: max(0, self.wanted - len(self.vote.approvals))]
-        if not [who for who in wanted if self.answer(who, "approve", self.usual[who])]:
+        not_approved = sorted(self.vote.roll - self.vote.approvals.keys())
+        to_ask = not_approved[: max(0, self.wanted - len(self.vote.approvals))]
+        if not [who for who in to_ask if self.answer(who, "approve", self.usual[who])]:
             self.attempt(signoffs.close_round, self.staff, round_id=self.vote.id) or self.start_over()
 
     def start_over(self) -> None:
@@ -223,6 +223,7 @@ class LetterMachine(CheckedCampaign):
         return who if who in active else active[who % len(active)]
 
     def get_scope(self, who: int) -> dict[str, str]:
+        """Return the campaign and member IDs of company *who*, as keyword arguments."""
         return {"campaign_id": self.world.campaign_id, "member_id": self.signatories[who].member_id}
 
     def get_submission(self, who: int):
@@ -324,19 +325,19 @@ class LetterMachine(CheckedCampaign):
 
     def record_check(self, absent: int) -> None:
         """Find all but one of each company's titles: the second by its identifier, the others possibly."""
-        found = {c.titles[n]: n == 1 for c in COMPANIES for n in range(3) if n != (absent + 2) % 3}
+        by_id = {c.titles[n]: n == 1 for c in COMPANIES for n in range(3) if n != (absent + 2) % 3}
         scope = {"campaign_id": self.world.campaign_id}
-        self.require(list_checks.record_check, self.staff, matches=found, **scope)
+        self.require(list_checks.record_check, self.staff, matches=by_id, **scope)
         self.require(list_checks.cite_list, self.staff, **scope)
         self.matches = {
-            (who, title): found[title] for who in self.lists for title in self.lists[who] & found.keys()
+            (who, title): by_id[title] for who in self.lists for title in self.lists[who] & by_id.keys()
         }
 
     @precondition(lambda self: self.matches and not all(self.matches.values()))
     @step(answers=st.lists(st.booleans(), min_size=5, max_size=5))
     def answer_matches(self, answers: list[bool]) -> None:
         """Confirm or reject possible matches. Once a letter has been sent, only a rejection changes it."""
-        possible = sorted(key for key, sure in self.matches.items() if not sure and key[0] in self.lists)
+        possible = sorted(key for key, by_id in self.matches.items() if not by_id and key[0] in self.lists)
         for (who, title), confirm in zip(possible, answers, strict=False):
             answer = {"campaign_id": self.world.campaign_id, "title": title, "confirm": confirm}
             if self.attempt(list_checks.answer_match, self.signatories[who], **answer):
@@ -409,6 +410,7 @@ class LetterMachine(CheckedCampaign):
     # --- Voting ---
 
     def get_shown(self, who: int) -> DisplayedDigests:
+        """Return the digests that the signing page would show to company *who*."""
         view, submission = self.get_round(), self.get_submission(who)
         digest = submission.digest if submission and submission.state != "returned" else None
         return DisplayedDigests(view.revision_digest, digest, view.consent_digest, view.frame_digest)
@@ -517,7 +519,9 @@ class LetterMachine(CheckedCampaign):
             **scope,
         )
         self.text, self.now = text, self.now + window
-        self.vote.approvals = {who: given for who, given in self.vote.approvals.items() if given.corrections}
+        self.vote.approvals = {
+            who: approval for who, approval in self.vote.approvals.items() if approval.corrections
+        }
 
     @precondition(lambda self: self.vote and self.vote.approvals)
     @step("open")
@@ -549,10 +553,10 @@ class LetterMachine(CheckedCampaign):
         """Withdraw from the latest sealed letter. A merged company does so through the surviving entry."""
         vote = list(self.sealed.values())[-1]
         who = self.get_survivor(sorted(vote.approvals)[which % len(vote.approvals)])
-        standing = {old for old in vote.approvals if self.get_survivor(old) == who} - vote.withdrawn
-        run = self.require if standing else self.attempt
+        signers = {old for old in vote.approvals if self.get_survivor(old) == who} - vote.withdrawn
+        run = self.require if signers else self.attempt
         run(signoffs.withdraw_signoff, self.signatories[who], round_id=vote.id, key=new_id())
-        vote.withdrawn |= standing
+        vote.withdrawn |= signers
 
     def get_survivor(self, who: int) -> int:
         return self.merged.get(who, who)

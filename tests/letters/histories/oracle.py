@@ -62,10 +62,10 @@ class Vote:
 
     def get_withheld_titles(self, edition: str) -> set[str]:
         """Return the titles that their owner did not allow this edition to list."""
-        refusing = (
+        withholding = (
             approval for approval in self.approvals.values() if approval.listing not in VISIBLE[edition]
         )
-        return {title for approval in refusing for title in approval.titles} - self.get_listed(edition)
+        return {title for approval in withholding for title in approval.titles} - self.get_listed(edition)
 
 
 def get_names(companies: set[int]) -> set[str]:

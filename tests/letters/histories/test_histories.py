@@ -35,22 +35,22 @@ def run_histories(database, folder, histories: int) -> None:
         "counts": Counter(),
     }
     machine = type("Machine", (LetterMachine,), attributes)
-    counts, number = machine.counts, FIRST_SEED
+    counts, next_seed = machine.counts, FIRST_SEED
     try:
-        while (left := histories - counts["histories"]) > 0:
-            chosen = settings(
-                max_examples=min(left, HISTORIES_PER_SEED),
+        while (remaining := histories - counts["histories"]) > 0:
+            options = settings(
+                max_examples=min(remaining, HISTORIES_PER_SEED),
                 stateful_step_count=RULES_PER_HISTORY,
                 derandomize=False,
                 database=None,
                 phases=[Phase.generate],
                 report_multiple_bugs=False,
             )
-            run_state_machine_as_test(seed(number)(machine), settings=chosen)
-            number += 1
+            run_state_machine_as_test(seed(next_seed)(machine), settings=options)
+            next_seed += 1
     finally:
         print(
-            f"\nSeeds {FIRST_SEED} to {number}",
+            f"\nSeeds {FIRST_SEED} to {next_seed}",
             *(f"{n:7,} {name}" for name, n in sorted(counts.items())),
             sep="\n",
         )

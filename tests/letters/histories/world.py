@@ -64,8 +64,8 @@ def make_world() -> World:
 
 
 def _build_world() -> World:
-    stage = build_scenario(0, 1)
-    staff = stage.staff
+    scenario = build_scenario(0, 1)
+    staff = scenario.staff
     colleague = db.run(_add_user, system_actor(AT), None, STAFF)
     signatories = tuple(db.run(register_company, staff, company) for company in COMPANIES[:REGISTERED])
     campaign = db.run(campaigns.create_campaign, staff, title=TITLE, addressee=ADDRESSEE, summary=TITLE)
@@ -75,7 +75,7 @@ def _build_world() -> World:
         db.run(campaigns.answer_invitation, signatory, join=True, **scope)
         db.run(works.replace_rows, signatory, rows=build_rows(company.titles[:2]), **scope)
         db.run(works.submit_list, signatory, consent="public", **scope)
-    return World(staff, colleague, stage.officers[0], signatories, campaign.id)
+    return World(staff, colleague, scenario.officers[0], signatories, campaign.id)
 
 
 def register_company(session: Session, act: Actor, company: Company) -> Actor:

@@ -64,8 +64,8 @@ def list_archive_jobs():
 @pytest.mark.integration
 def test_archival_copy_is_registered_and_verifies_online_and_offline(archived):
     installation, issue, later = archived
-    (first, planned), (second, renewal) = list_archive_jobs()
-    assert (first, planned, second) == (1, later.at, 2)
+    (first, first_run), (second, renewal) = list_archive_jobs()
+    assert (first, first_run, second) == (1, later.at, 2)
     assert renewal > later.at + timedelta(days=3000)  # 90 days before the authority's certificate ends
     edition = issue.editions[0]
     letter, copy = (
@@ -75,10 +75,10 @@ def test_archival_copy_is_registered_and_verifies_online_and_offline(archived):
     assert copy.startswith(letter)
     assert edition.copy.within == len(letter)
 
-    checked = verification.check_upload(copy, house=installation)
-    assert checked.genuine
-    assert "archival copy" in "\n".join(checked.lines("en"))
-    assert checked.as_json("en")["archival_copy"] == 1
+    result = verification.check_upload(copy, house=installation)
+    assert result.genuine
+    assert "archival copy" in "\n".join(result.lines("en"))
+    assert result.as_json("en")["archival_copy"] == 1
     assert verification.check_upload(letter, house=installation).entry.copy is None
 
     proofs = [

@@ -91,17 +91,17 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(
     second = reserve(scenario, installation)
     issuance.seal_issue(scenario.staff, issue_id=second.id, house=installation)
     assert (issue.reference[-4:], second.reference[-4:]) == ("0001", "0002")
-    listed = db.read(
+    issues = db.read(
         lambda session, _act: service.list_campaign_issues(session, scenario.campaign_id), scenario.staff
     )
-    assert [(view.id, view.state) for view in listed] == [(second.id, "sealed")]
+    assert [(view.id, view.state) for view in issues] == [(second.id, "sealed")]
     assert [reference.issue_id for reference in db.read(service.list_issue_references, scenario.staff)] == [
         second.id
     ]
     later = system_actor(scenario.staff.at + timedelta(minutes=1))
     portal_app.make_worker(installation).drain(later.at)
     health = db.read(check_installation_health, later, house=installation)
-    assert [str(line) for good, line in health if not good] == []
+    assert [str(line) for is_ok, line in health if not is_ok] == []
 
 
 def test_a_cancelled_letter_can_be_abandoned_and_has_no_record(scenario, issue):
@@ -159,11 +159,11 @@ def test_officers_and_members_are_notified_but_only_officers_of_the_reason(scena
     cancel(scenario, issue)
     outbox = db.Base.metadata.tables["message"].c
     mails = query(scenario, sa.select(outbox.template, outbox.context))
-    staff = [context for template, context in mails if template == "signoffs/number_cancelled"]
-    members = [context for template, context in mails if template == "signoffs/sent_back"]
-    assert [context["reason"] for context in staff] == [REASON, REASON]
-    assert [context["void_reference"] for context in members] == [issue.reference] * 3
-    assert REASON not in str(members)
+    to_staff = [context for template, context in mails if template == "signoffs/number_cancelled"]
+    to_members = [context for template, context in mails if template == "signoffs/sent_back"]
+    assert [context["reason"] for context in to_staff] == [REASON, REASON]
+    assert [context["void_reference"] for context in to_members] == [issue.reference] * 3
+    assert REASON not in str(to_members)
 
 
 def test_staff_see_that_the_letter_is_waiting_for_a_time_stamp(

@@ -93,9 +93,9 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(
     issuance.seal_if_quick(scenario.officers[0], issue_id=issue.id, house=installation)
 
     editions = db.read(letters.get_issue, scenario.staff, issue.id).editions
-    names = {edition.file_digest: edition.edition for edition in editions}
+    by_digest = {edition.file_digest: edition.edition for edition in editions}
     mail = list_mail("letters/issued")
-    received = {context["reader"]: names[context[ATTACHMENTS_KEY][0]["digest"]] for _, context in mail}
+    received = {context["reader"]: by_digest[context[ATTACHMENTS_KEY][0]["digest"]] for _, context in mail}
     assert OUTSIDER in dict(mail)
     assert received["Officer 0"] == "addressee"
     assert received["Signatory 0"] == ("addressee" if shares_addressee_edition else "public")
@@ -104,7 +104,7 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(
     assert [recipient for recipient, context in mail if context["signature_request_id"]] == [OUTSIDER]
     token = build_download_context(installation, dict(mail)[OUTSIDER])["download_path"].rpartition("/")[2]
     _, digest = db.read(resolve_download, scenario.staff, token=token, house=installation)
-    assert names[digest] == "public"
+    assert by_digest[digest] == "public"
     for forged in (token[:-4], "é", ""):
         with pytest.raises(NotFound):
             db.read(resolve_download, scenario.staff, token=forged, house=installation)

@@ -44,7 +44,7 @@ def carried(database, make_scenario):
 def copy_database(database, request, tmp_path):
     """Return a function that copies the database for each kill. No copy is open when a process forks."""
     url = database.url
-    database.dispose()  # SQLite writes all of it into the one file
+    database.dispose()  # SQLite then moves its write-ahead log into the database file.
     copies = []
 
     def make():
@@ -53,8 +53,8 @@ def copy_database(database, request, tmp_path):
             shutil.copyfile(sa.make_url(url).database, path)
             return f"sqlite:///{path}"
         copies.append("t" + new_id())
-        admin, own = request.getfixturevalue("postgres_admin"), sa.make_url(url).database
-        admin.exec_driver_sql(f"CREATE DATABASE {copies[-1]} TEMPLATE {own} STRATEGY FILE_COPY")
+        admin, template = request.getfixturevalue("postgres_admin"), sa.make_url(url).database
+        admin.exec_driver_sql(f"CREATE DATABASE {copies[-1]} TEMPLATE {template} STRATEGY FILE_COPY")
         return request.getfixturevalue("postgres_cluster") % copies[-1]
 
     yield make
@@ -133,11 +133,11 @@ def killed_at(carried, copy_database, tmp_path, monkeypatch):
     p12 = make_self_made_ca(tmp_path, "Fictional Content Association", passphrase="open", at=carried.staff.at)
     sealer = load_sealer(p12, "open")
 
-    def kill(moment):
+    def kill(point):
         installation = replace(open_test_installation(tmp_path / new_id()), sealer=sealer)
         mailer.configure_mailer(delivery.create_mailer(installation.settings))
         url = copy_database()
-        killed, report = run_until_crash(lambda: issue(url, installation, carried), moment)
+        killed, report = run_until_crash(lambda: issue(url, installation, carried), point)
         return killed, report, restart_and_check(url, installation, carried)
 
     return kill
@@ -152,12 +152,12 @@ def test_exactly_one_letter_is_issued_after_a_crash_at_any_step(killed_at):
     assert last > 30
     kills = []
     # Run until the process survives. Existing folders are not created again, so the step count varies slightly.
-    for moment in count(1) if SOAK else range(last // 8, last - 4, last // 4):
-        killed, report, problems = killed_at(moment)
+    for point in count(1) if SOAK else range(last // 8, last - 4, last // 4):
+        killed, report, problems = killed_at(point)
         if not killed:
             break
         kills.append(report)
-        assert problems == [], f"killed at moment {moment} of about {last}: {report}"
+        assert problems == [], f"killed at moment {point} of about {last}: {report}"
     print(len(kills), *kills, sep="\n")
     assert len(kills) >= (last - 4 if SOAK else 4)
 

@@ -88,14 +88,16 @@ class Campaign:
             frozen = closing.preview_issuance(session, act, round_id=self.scenario.round.id)
             return snapshot.build_round_record(session, act, frozen, None, self.installation)
 
-        full, listed = db.read(build, self.staff)
-        projection, schedule = project_record(full, EditionKind.public, listed)
+        record, listed_works = db.read(build, self.staff)
+        projection, schedule = project_record(record, EditionKind.public, listed_works)
         return json.dumps(projection, ensure_ascii=False) + schedule.decode()
 
     def read(self, act, page=""):
+        """Return a page of the round as *act* sees it."""
         return client_of(self.app, act).get(f"/rounds/{self.scenario.round.id}{page}").text
 
     def read_as(self, n):
+        """Return the signing page as the signatory of member *n* sees it."""
         return self.read(self.scenario.signatories[self.scenario.member_ids[n]], "/sign")
 
 
@@ -150,9 +152,9 @@ def test_co_owner_cannot_tell_an_unnamed_partner_from_one_that_declined(campaign
     campaign.list_works(1, "Starfall Odyssey")
     campaign.list_works(2, "Autumn Song")
     for n, member_id in enumerate(campaign.scenario.member_ids):
-        own = {"campaign_id": campaign.scenario.campaign_id, "member_id": member_id}
-        keys = [claim.key for claim in db.read(works.list_own_claims, campaign.manager(n), **own)]
-        db.run(works.mark_joint, campaign.manager(n), **own, keys=keys)
+        scope = {"campaign_id": campaign.scenario.campaign_id, "member_id": member_id}
+        keys = [claim.key for claim in db.read(works.list_own_claims, campaign.manager(n), **scope)]
+        db.run(works.mark_joint, campaign.manager(n), **scope, keys=keys)
     campaign.vote()
     campaign.scenario.sign(2, "decline", reason="No.")
     for edition in campaign.issue().editions:

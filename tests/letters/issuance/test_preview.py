@@ -36,7 +36,7 @@ def scenario(database, make_scenario):
 
 
 def page_texts(pdf):
-    """The text of each page, every run of white space as one space."""
+    """Return the text of each page, with white space collapsed."""
     return [" ".join(page.split()) for page in extract_pdf_pages(pdf)]
 
 
@@ -83,18 +83,18 @@ def test_preview_matches_the_issued_letter_except_number_signature_and_watermark
     scenario.carry(0, 1)
     scenario.countersign()
     before = page_texts(render_preview(scenario, installation))
-    view = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
-    issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     with db.get_database().readers() as session:
         digest = session.scalar(sa.select(Edition.file_digest).where(Edition.edition == "addressee"))
     after = page_texts(installation.files.get(digest))
     assert len(before) == len(after)
 
     def body(page):
-        stamped = r"草案 / DRAFT|This is not a letter\..*?no seal\.|正式な書面ではありません。.*?ありません。"
-        numbered = rf"{view.reference}|Our reference:"
-        signed = r"Signed electronically|電磁的方法により署名|Officer 0|\d+ \w+ 20\d\d|20\d\d年\d+月\d+日"
-        return re.sub(r"\s+", "", re.sub(f"{stamped}|{numbered}|{signed}", "", page))
+        stamp = r"草案 / DRAFT|This is not a letter\..*?no seal\.|正式な書面ではありません。.*?ありません。"
+        reference = rf"{issue.reference}|Our reference:"
+        signature = r"Signed electronically|電磁的方法により署名|Officer 0|\d+ \w+ 20\d\d|20\d\d年\d+月\d+日"
+        return re.sub(r"\s+", "", re.sub(f"{stamp}|{reference}|{signature}", "", page))
 
     for old, new in zip(before[:-1], after[:-1], strict=True):
         assert sorted(body(old)) == sorted(body(new))  # The watermark changes Poppler's reading order.
@@ -125,14 +125,14 @@ def test_verifying_a_preview_reports_a_draft_and_stores_nothing(scenario, instal
     scenario.carry(0, 1)
     before = count_rows(db.get_database())
     for edition in EDITIONS:
-        checked = verification.check_upload(
+        result = verification.check_upload(
             render_preview(scenario, installation, edition), house=installation
         )
-        assert not checked.genuine
-        assert checked.verdict.finding == "draft"
-        assert checked.verdict.message.render("en").startswith("This file is marked as a draft.")
-        assert checked.entry is None
-    assert count_rows(db.get_database()) == before  # nothing of it is registered, numbered or logged
+        assert not result.genuine
+        assert result.verdict.finding == "draft"
+        assert result.verdict.message.render("en").startswith("This file is marked as a draft.")
+        assert result.entry is None
+    assert count_rows(db.get_database()) == before  # nothing is registered, numbered or logged
 
 
 def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(scenario, installation):

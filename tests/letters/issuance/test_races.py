@@ -52,7 +52,7 @@ def carried(database, make_scenario):
     return scenario
 
 
-# --- meeting --------------------------------------------------------------------------------------
+# --- forcing a race -------------------------------------------------------------------------------
 
 
 @dataclass
@@ -127,10 +127,10 @@ def together(*calls, sabotaged=False):
     for thread in threads:
         thread.join(120)
         assert not thread.is_alive()
-    broken = [
+    unexpected = [
         result for result in results if isinstance(result, Exception) and not isinstance(result, PortalError)
     ]
-    assert sabotaged or not broken, broken
+    assert sabotaged or not unexpected, unexpected
     return results
 
 
@@ -174,7 +174,7 @@ def drop_constraints(database):
             connection.exec_driver_sql(f"DROP INDEX {name}")
 
 
-# --- the last hour --------------------------------------------------------------------------------
+# --- the end of a vote ----------------------------------------------------------------------------
 
 
 def make_final_actions(scenario, installation, rng):
@@ -202,9 +202,9 @@ def make_final_actions(scenario, installation, rng):
         for issue_id in waiting:
             issuance.seal_issue(officer, issue_id=issue_id, house=installation)
 
-    kinds = [sign] * 10 + [withdraw] * 4 + [close] * 8 + [countersign] * 8 + [issue] * 8 + [seal] * 2
-    rng.shuffle(kinds)
-    return kinds[:THREADS]
+    actions = [sign] * 10 + [withdraw] * 4 + [close] * 8 + [countersign] * 8 + [issue] * 8 + [seal] * 2
+    rng.shuffle(actions)
+    return actions[:THREADS]
 
 
 @pytest.mark.integration
@@ -222,10 +222,10 @@ def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
         together(*make_final_actions(scenario, installation, rng))
     # Finish the remaining steps sequentially.
     for member in range(6):
-        _try(lambda member=member: scenario.sign(member))
-    _try(lambda: db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id))
-    _try(scenario.countersign)
-    _try(
+        _run_ignoring_rejection(lambda member=member: scenario.sign(member))
+    _run_ignoring_rejection(lambda: db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id))
+    _run_ignoring_rejection(scenario.countersign)
+    _run_ignoring_rejection(
         lambda: db.run(
             issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
         )
@@ -250,7 +250,7 @@ def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
         assert (len(issues), issued, editions) == (0, 0, 0)
 
 
-def _try(run):
+def _run_ignoring_rejection(run):
     with suppress(PortalError):
         run()
 
@@ -276,11 +276,11 @@ def test_forty_concurrent_issue_requests_yield_one_letter_number_and_log_entry(
     assert issues[0].state is IssueState.sealed
 
 
-# --- each guard removed --- ------------------------------------------------------------------------
+# --- each guard removed ----------------------------------------------------------------------------
 
 
 def withdrawal_against_issue(scenario, installation, *, patience=0.4):
-    """A member withdraws, which breaks the quorum, while staff issues."""
+    """Race a withdrawal that breaks the quorum against issuing. Return the `Meeting` and both results."""
     meeting, reserved = Meeting(2, patience), threading.Event()
 
     def issue():
@@ -422,8 +422,8 @@ def test_concurrent_countersign_requests_by_one_officer_sign_once(database, make
 
 @pytest.mark.integration
 def test_sealing_a_sealed_letter_again_changes_nothing(carried, database, installation):
-    view = db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
-    issuance.seal_issue(carried.staff, issue_id=view.id, house=installation)
-    first = db.read(service.get_issue, carried.staff, view.id)
-    issuance.seal_issue(carried.staff, issue_id=view.id, house=installation)
-    assert db.read(service.get_issue, carried.staff, view.id) == first
+    issue = db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
+    issuance.seal_issue(carried.staff, issue_id=issue.id, house=installation)
+    first = db.read(service.get_issue, carried.staff, issue.id)
+    issuance.seal_issue(carried.staff, issue_id=issue.id, house=installation)
+    assert db.read(service.get_issue, carried.staff, issue.id) == first

@@ -40,7 +40,7 @@ def get_issue_state() -> IssueState:
 
 def list_health_problems(act, installation) -> list[str]:
     return [
-        str(line) for good, line in db.read(check_installation_health, act, house=installation) if not good
+        str(line) for is_ok, line in db.read(check_installation_health, act, house=installation) if not is_ok
     ]
 
 
@@ -68,8 +68,8 @@ def test_failed_sealing_is_reported_and_retried_until_it_succeeds(reserved, inst
 def test_issuing_again_requeues_a_permanently_failed_seal_job(reserved, installation):
     worker, at = app.make_worker(installation), reserved.staff.at
     for _ in range(queue.MAX_JOB_ATTEMPTS):  # earlier versions let seal jobs fail permanently
-        taken = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(issuance.SEAL_JOB,))
-        db.run(queue.fail_job, system_actor(at), taken=taken, owner="x", error="the disk is full")
+        job = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(issuance.SEAL_JOB,))
+        db.run(queue.fail_job, system_actor(at), taken=job, owner="x", error="the disk is full")
         at += timedelta(hours=2)
     at = reserved.staff.at + timedelta(hours=1)
     worker.drain(at)

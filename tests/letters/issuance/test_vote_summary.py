@@ -75,13 +75,13 @@ def test_correction_during_the_vote_appears_in_the_record_and_certificate(databa
     scenario.round = db.run(signoffs.close_round, later, round_id=scenario.round.id)
     scenario.countersign()
     installation = open_test_installation(tmp_path)
-    view = db.run(issuance.reserve_issue, later, letter_id=scenario.letter_id, house=installation)
-    record = db.read(letters.get_full_record, scenario.staff, view.id)
+    issue = db.run(issuance.reserve_issue, later, letter_id=scenario.letter_id, house=installation)
+    record = db.read(letters.get_full_record, scenario.staff, issue.id)
     (item,) = record["counted"]["amendments"]
     assert (item["before"], item["after"]) == (amendment.before_digest, record["revision"]["digest"])
-    printed = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
-    assert "Acommawasmissing." in printed
-    assert amendment.before_digest in printed
+    pdf_text = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
+    assert "Acommawasmissing." in pdf_text
+    assert amendment.before_digest in pdf_text
 
 
 @pytest.mark.integration
@@ -93,8 +93,8 @@ def test_vote_summary_is_in_the_record_and_certificate_but_not_the_editions(
     scenario.carry()
     scenario.countersign()
     installation = open_test_installation(tmp_path)
-    view = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
-    record = db.read(letters.get_full_record, scenario.staff, view.id)
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    record = db.read(letters.get_full_record, scenario.staff, issue.id)
     summary = record["counted"]
     assert summary["approvals"][-1]["standing"] == record["quorum"]["tally"]["approved"] == 3
     assert sum(row["approved"] for row in summary["categories"]) == 3
@@ -115,13 +115,13 @@ def test_certificate_lists_the_answer_and_signer_of_every_member_on_the_roll(
     scenario.sign(2, "abstain")
     scenario.carry(0)
     scenario.countersign()
-    view = db.run(
+    issue = db.run(
         issuance.reserve_issue,
         scenario.staff,
         letter_id=scenario.letter_id,
         house=open_test_installation(tmp_path),
     )
-    pdf = render_certificate_pdf(db.read(letters.get_full_record, scenario.staff, view.id))
+    pdf = render_certificate_pdf(db.read(letters.get_full_record, scenario.staff, issue.id))
     text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
     for number, answer in enumerate(("Approved", "Declined", "Abstained")):
         assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Answeredat:" in text

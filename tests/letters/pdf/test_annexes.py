@@ -45,10 +45,10 @@ def test_annex_lettering_skips_annexes_that_are_not_attached():
 
 
 def test_exhibit_shows_how_it_was_obtained():
-    full = build_record(prompt="a cloud", product_version="Reel 2", work="Cloud Story")
+    record = build_record(prompt="a cloud", product_version="Reel 2", work="Cloud Story")
     blocks = [
         block
-        for block in lay_out(layout_exhibits, full, time_zone="Asia/Tokyo")
+        for block in lay_out(layout_exhibits, record, time_zone="Asia/Tokyo")
         if isinstance(block, TextBlock)
     ]
     assert blocks[0].text == "Annex A: Exhibits"
@@ -64,13 +64,13 @@ def test_exhibit_shows_how_it_was_obtained():
 
 def test_public_edition_has_only_the_number_of_an_addressee_only_exhibit():
     hidden = replace(SECOND, consent=schema.Consent.addressee)
-    full = build_record((FIRST, hidden), addressee_only=True, number=2, prompt=f"by {hidden.names['en']}")
-    public, _ = editions.project_record(full, schema.EditionKind.public, WORKS)
-    addressee, _ = editions.project_record(full, schema.EditionKind.addressee, WORKS)
+    record = build_record((FIRST, hidden), addressee_only=True, number=2, prompt=f"by {hidden.names['en']}")
+    public, _ = editions.project_record(record, schema.EditionKind.public, WORKS)
+    addressee, _ = editions.project_record(record, schema.EditionKind.addressee, WORKS)
     assert public["exhibits"] == [{"number": 2, "addressee_only": True}]
-    assert addressee["exhibits"] == full["exhibits"]
-    assert not find_hidden_mentions(full, schema.EditionKind.public)
-    assert lay_out(layout_exhibits, full)[-1].text == "Exhibit 2 is provided to the addressee only."
+    assert addressee["exhibits"] == record["exhibits"]
+    assert not find_hidden_mentions(record, schema.EditionKind.public)
+    assert lay_out(layout_exhibits, record)[-1].text == "Exhibit 2 is provided to the addressee only."
     assert "addressee_only" not in build_record()["exhibits"][0]
 
 
@@ -81,15 +81,15 @@ def test_record_omits_details_that_an_exhibit_lacks():
 @pytest.mark.parametrize("field", ["prompt", "product_version", "work"])
 def test_hidden_member_name_is_detected_in_an_exhibit(field):
     name = SECOND.names["en"]
-    full = build_record((FIRST, replace(SECOND, consent=schema.Consent.unnamed)), **{field: f"by {name}"})
-    assert ("exhibits", name) in find_hidden_mentions(full, schema.EditionKind.public)
+    record = build_record((FIRST, replace(SECOND, consent=schema.Consent.unnamed)), **{field: f"by {name}"})
+    assert ("exhibits", name) in find_hidden_mentions(record, schema.EditionKind.public)
 
 
 @pytest.mark.parametrize("work", ["Secret Garden", "secret garden, episode 3"])
 def test_withheld_title_is_left_out_of_the_exhibit(work):
-    full = build_record(work=work)
-    public, _ = editions.project_record(full, schema.EditionKind.public, WORKS)
-    addressee, _ = editions.project_record(full, schema.EditionKind.addressee, WORKS)
+    record = build_record(work=work)
+    public, _ = editions.project_record(record, schema.EditionKind.public, WORKS)
+    addressee, _ = editions.project_record(record, schema.EditionKind.addressee, WORKS)
     assert "work" not in public["exhibits"][0]
     assert addressee["exhibits"][0]["work"] == work
 

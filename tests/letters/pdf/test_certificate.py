@@ -65,7 +65,7 @@ def test_certificate_cannot_be_rendered_from_an_edition():
         render_certificate_pdf(make_projection())
 
 
-# --- charts -- ---------------------------------------------------------------------------------------
+# --- charts ------------------------------------------------------------------------------------------
 
 COUNTED = {
     "opened_at": "2026-11-01T00:00:00Z",

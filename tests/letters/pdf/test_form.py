@@ -34,8 +34,8 @@ def make_record(language="en", text="Text.", first="", last="", **more):
         sections[0]["blocks"].insert(0, {"id": "first", "kind": "salutation", "text": first})
     if last:
         sections[-1]["blocks"].append({"id": "last", "kind": "closing", "text": last})
-    own = {"languages": [language], "prevails": language, "sections": {language: sections}}
-    return {**RECORD, **own, "countersignatures": [OFFICER], **more}
+    fields = {"languages": [language], "prevails": language, "sections": {language: sections}}
+    return {**RECORD, **fields, "countersignatures": [OFFICER], **more}
 
 
 def make_png(colour):
@@ -49,10 +49,10 @@ def read_pages(record, pictures=()):
 
 
 def assert_in_order(text, *parts):
-    at = 0
+    offset = 0
     for part in map(strip_whitespace, parts):
-        assert part in text[at:], part
-        at = text.index(part, at) + len(part)
+        assert part in text[offset:], part
+        offset = text.index(part, offset) + len(part)
 
 
 @pytest.mark.parametrize(

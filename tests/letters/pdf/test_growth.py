@@ -21,10 +21,10 @@ def test_function_calls_per_schedule_row_are_bounded():
         return pstats.Stats(profile).total_calls
 
     render_letter_pdf(*example(36))  # load the fonts
-    few, more, many = map(count_calls, (400, 1_200, 4_000))
-    early, late = (more - few) / 800, (many - more) / 2_800
-    assert late < 1.2 * early
-    assert late < 150
+    small, medium, large = map(count_calls, (400, 1_200, 4_000))
+    per_row_small, per_row_large = (medium - small) / 800, (large - medium) / 2_800
+    assert per_row_large < 1.2 * per_row_small
+    assert per_row_large < 150
 
 
 def test_each_schedule_row_needs_under_1000_bytes_of_memory():
@@ -38,8 +38,8 @@ def test_each_schedule_row_needs_under_1000_bytes_of_memory():
             tracemalloc.stop()
 
     render_letter_pdf(*example(36))
-    few, many = map(peak_memory, (400, 2_400))
-    assert (many - few) / 2_000 < 1_000  # bytes
+    small, large = map(peak_memory, (400, 2_400))
+    assert (large - small) / 2_000 < 1_000  # bytes
 
 
 def test_letter_bytes_do_not_depend_on_previously_rendered_letters():

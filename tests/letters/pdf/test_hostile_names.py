@@ -52,12 +52,12 @@ WATCHED = {
 _touched: list[str] | None = None
 
 
-def _hook(event, arguments):
+def _record_io_event(event, arguments):
     if _touched is not None and event in WATCHED and not str(arguments[0]).startswith(ALLOWED_PREFIXES):
         _touched.append(f"{event} {arguments[0]!r}")
 
 
-sys.addaudithook(_hook)
+sys.addaudithook(_record_io_event)
 
 
 @contextmanager
@@ -100,9 +100,9 @@ def render_printable_names(field, names):
             with assert_no_io():
                 return render_with_names(field, accepted), accepted, rejected
         except (MissingGlyphError, UnprintableTextError, BlockTooTallError) as error:
-            (named,) = [name for name in accepted if error.text in {name, name.strip(), *name.split("\n")}]
-            accepted.remove(named)
-            rejected.append(named)
+            (culprit,) = [name for name in accepted if error.text in {name, name.strip(), *name.split("\n")}]
+            accepted.remove(culprit)
+            rejected.append(culprit)
 
 
 def contains_name(name, body):
@@ -148,17 +148,17 @@ def test_hostile_name_is_printed_exactly_or_quoted_in_the_error(field):
 @pytest.mark.hostile
 def test_pdf_keywords_in_names_do_not_break_seal_verification():
     """Names are uncompressed in the title, outline and metadata, where programs search for a signature."""
-    everything = " ".join(pattern.format("x") for pattern in PDF)
-    headed = [
-        {"id": "a", "heading": everything, "blocks": [{"id": "b", "kind": "paragraph", "text": everything}]}
+    keywords = " ".join(pattern.format("x") for pattern in PDF)
+    sections = [
+        {"id": "a", "heading": keywords, "blocks": [{"id": "b", "kind": "paragraph", "text": keywords}]}
     ]
-    names_ = {"en": everything, "ja": everything}
+    names_ = {"en": keywords, "ja": keywords}
     projection, schedule = make_example_projection(
         subject=names_,
-        sections={"en": headed, "ja": headed},
-        association={"names": names_, "address": {}, "contact": everything},
+        sections={"en": sections, "ja": sections},
+        association={"names": names_, "address": {}, "contact": keywords},
     )
-    data = seal_pdf(render_letter_pdf(projection, schedule), get_test_sealer(), reason=everything, at=AT)
+    data = seal_pdf(render_letter_pdf(projection, schedule), get_test_sealer(), reason=keywords, at=AT)
     proof = make_log_proof(make_log_entry(data, projection, schedule))
     verdict = verify_bytes(
         data, certificate_pem=get_test_sealer().pem(), log_vkey=LOG.verifier.vkey, proof_text=proof

@@ -334,13 +334,16 @@ def test_unprintable_text_raises_an_error_that_quotes_it(where, bad, kind):
 
 @pytest.mark.integration
 def test_very_long_names_are_wrapped_and_complete():
-    long = "株式会社" + "とても長い名称の架空の映像製作委員会" * 12
+    long_name = "株式会社" + "とても長い名称の架空の映像製作委員会" * 12
     record, schedule = make_sample_letter()
-    record["signatories"]["named"][0]["names"] = {"ja": long, "en": "Very Long Fictional Name " * 20 + "Inc."}
+    record["signatories"]["named"][0]["names"] = {
+        "ja": long_name,
+        "en": "Very Long Fictional Name " * 20 + "Inc.",
+    }
     record["addressee"]["names"]["en"] = "Extraordinarily Long Addressee Name " * 9 + "LLC"
     record["association"]["names"]["ja"] = "とても長い名称の架空の団体の連合会" * 4
     record["delivery"]["en"] = "By courier and by every other means known to the secretariat, " * 4
-    assert strip_whitespace(long) in strip_whitespace(
+    assert strip_whitespace(long_name) in strip_whitespace(
         extract_pdf_text(render_letter_pdf(record, schedule), "-raw")
     )
 
@@ -413,9 +416,9 @@ def test_justified_lines_are_extracted_without_extra_spaces(language):
     headings = {section["heading"] for section in record["sections"][language]}
     text = "\n".join(block["text"] for section in record["sections"][language] for block in section["blocks"])
     for line in extract_pdf_text(render_letter_pdf(record, schedule), "-raw").split("\n"):
-        shown = re.sub(r"^\d\. ?", "", line)  # the number of a demand
-        if shown and shown not in headings and shown not in record["subject"][language]:
-            text = text.replace(shown, "", 1)
+        line_text = re.sub(r"^\d\. ?", "", line)  # the number of a demand
+        if line_text and line_text not in headings and line_text not in record["subject"][language]:
+            text = text.replace(line_text, "", 1)
     assert text.strip() == ""
 
 
