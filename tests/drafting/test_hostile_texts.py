@@ -96,12 +96,12 @@ def submit_in_editor(app: Flask, scenario: SignoffScenario, document: Document, 
     return str(response.text)
 
 
-# --- Output formats -------- -------------------------------------------------------------------------
+# --- Output formats ----------------------------------------------------------------------------------
 
 
 def read_html_text(app: Flask, scenario: SignoffScenario, document: Document) -> str:
     """Return the letter's text on the signing page, after checking that it has only allowed elements."""
-    with pytest.MonkeyPatch.context() as patch:  # such a letter would not be put to the vote
+    with pytest.MonkeyPatch.context() as patch:  # Readiness checks would reject this letter.
         patch.setattr("portal.signoffs.rounds.readiness.allows_opening", lambda _items: True)
         scenario.open()
     response = client_of(app, scenario.signatories[scenario.member_ids[0]]).get(
@@ -114,7 +114,7 @@ def read_html_text(app: Flask, scenario: SignoffScenario, document: Document) ->
     ids = {f"#{element.get('id')}" for element in letter.iter() if element.get("id")}
     assert {
         element.get("href") for element in letter.iter("a")
-    } == ids  # each mark leads to its note, and back
+    } == ids  # Each footnote marker links to its note, and back.
     return text_of(letter)
 
 
@@ -138,8 +138,8 @@ def read_word_text(app: Flask, scenario: SignoffScenario, document: Document) ->
     )
     with ZipFile(BytesIO(response.data)) as file:
         assert not any(b"TargetMode" in file.read(name) for name in file.namelist() if name.endswith(".rels"))
-        words = etree.fromstring(file.read("word/document.xml")).iter("{*}t")
-    return "".join(element.text or "" for element in words)
+        text_nodes = etree.fromstring(file.read("word/document.xml")).iter("{*}t")
+    return "".join(element.text or "" for element in text_nodes)
 
 
 READERS: dict[str, Callable[[Flask, SignoffScenario, Document], str]] = {
@@ -172,10 +172,10 @@ def test_hostile_text_is_shown_literally_in_html_pdf_and_word(app: Flask, scenar
     assert [block.text for block in saved_blocks] == [*HARMLESS.values(), "Stop."]
     scenario.publish("Hostile.")
     for output, reader in READERS.items():
-        read = strip_spacing(reader(app, scenario, document))
+        output_text = strip_spacing(reader(app, scenario, document))
         for name, text in HARMLESS.items():
-            words = takewhile(lambda span: span.kind is not SpanKind.note, parse_spans(text))
-            assert strip_spacing("".join(span.text for span in words)) in read, (
+            spans = takewhile(lambda span: span.kind is not SpanKind.note, parse_spans(text))
+            assert strip_spacing("".join(span.text for span in spans)) in output_text, (
                 f"{name} is incomplete in {output}"
             )
 

@@ -81,8 +81,8 @@ def test_publishing_makes_an_immutable_numbered_revision(scenario):
     assert view.number == 2
     assert view.digest == view.document.digest
     assert view.kind is RevisionKind.material
-    again = db.read(drafting.get_revision, scenario.staff, revision_id=view.id)
-    assert again == view
+    reloaded = db.read(drafting.get_revision, scenario.staff, revision_id=view.id)
+    assert reloaded == view
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text("UPDATE revision SET note = 'x'"))
 
@@ -120,10 +120,10 @@ def test_paragraph_ids_are_stable_across_revisions_and_never_reused(scenario):
         scenario.publish("The same.", lambda code, text: text)
     third = scenario.publish("One less.", lambda code, text: text.replace(f"\n\n{new[code]}", "", 1))
     assert third.digest == first.digest
-    again = scenario.publish(
+    fourth = scenario.publish(
         "Another.", lambda code, text: text.replace(f"{{#{heading}}}", f"{{#{heading}}}\n\nX {code}.", 1)
     )
-    assert blocks(again)["X en."] not in {*blocks(first).values(), *blocks(second).values()}
+    assert blocks(fourth)["X en."] not in {*blocks(first).values(), *blocks(second).values()}
 
 
 def latest(scenario):

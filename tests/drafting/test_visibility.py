@@ -23,10 +23,10 @@ def discussions(draw):
     """Draw comments by two members and staff, each optionally a reply to an earlier one."""
     contributions = []
     for number in range(draw(st.integers(1, 8))):
-        answers = draw(st.sampled_from([None, *(item.id for item in contributions)]))
+        parent_id = draw(st.sampled_from([None, *(item.id for item in contributions)]))
         sharing, held = draw(st.sampled_from(SharingState)), draw(st.booleans())
         contributions.append(
-            ContributionVisibility(str(number), answers, draw(st.sampled_from(MEMBERS)), sharing, held)
+            ContributionVisibility(str(number), parent_id, draw(st.sampled_from(MEMBERS)), sharing, held)
         )
     return contributions
 

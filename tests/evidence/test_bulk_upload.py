@@ -106,21 +106,21 @@ def test_bulk_upload_takes_details_from_the_brief_and_returns_to_the_draft(app):
     response = submit_form(staff, path, **uploads)
     assert (response.status_code, response.location) == (303, f"/drafts/{letter.id}/edit")
     first, *_, last = load_exhibits(scenario)
-    (known, *_, notice) = brief_from_toml(
+    (brief_first, *_, brief_last) = brief_from_toml(
         examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode()
     ).exhibits
     assert first == replace(
         first,
         number=1,
-        title=dict(known.title),
-        note=dict(known.note),
-        captured_at=known.captured_at,
-        url=known.url,
-        prompt=known.prompt,
-        product=known.version,
+        title=dict(brief_first.title),
+        note=dict(brief_first.note),
+        captured_at=brief_first.captured_at,
+        url=brief_first.url,
+        prompt=brief_first.prompt,
+        product=brief_first.version,
         sha256=digest_bytes(b"capture 1"),
     )
-    assert (last.number, last.title) == (4, dict(notice.title))
+    assert (last.number, last.title) == (4, dict(brief_last.title))
 
 
 def test_bulk_upload_saves_valid_rows_and_reports_invalid_ones(app):
@@ -150,8 +150,8 @@ def test_bulk_upload_saves_valid_rows_and_reports_invalid_ones(app):
     assert "Exhibit 2: Select a file." in text
     assert "typed meanwhile" in partly_valid.text
     assert [exhibit.number for exhibit in load_exhibits(scenario)] == [1, 4]
-    rest = submit_form(staff, path, **{f"exhibit{n}-file": make_upload(str(n)) for n in (2, 3)})
-    assert rest.status_code == 303
+    retry = submit_form(staff, path, **{f"exhibit{n}-file": make_upload(str(n)) for n in (2, 3)})
+    assert retry.status_code == 303
     assert [exhibit.number for exhibit in load_exhibits(scenario)] == [1, 2, 3, 4]
 
 

@@ -34,19 +34,19 @@ def test_unprintable_or_overlong_text_is_rejected_on_entry(scenario, files):
         is_localized = name in {"title", "note"}
         for text in ("Post 𠀀", "x" * (limit + 1)):
             change = {name: {"ja": text} if is_localized else text}
-            with pytest.raises(ValidationError) as added:
+            with pytest.raises(ValidationError) as add_error:
                 add(scenario, files, data=b"other", **change)
-            with pytest.raises(ValidationError) as edited:
+            with pytest.raises(ValidationError) as edit_error:
                 db.run(evidence.edit_exhibit, scenario.staff, exhibit_id=exhibit.id, **change)
-            for error in (added, edited):
+            for error in (add_error, edit_error):
                 assert [p.where for p in error.value.problems] == [f"{name}_ja" if is_localized else name]
     assert load(scenario) == (exhibit,)
 
 
 def test_stored_exhibit_with_unprintable_text_can_be_corrected(scenario, files):
     exhibit = add(scenario, files, url="https://product.example/1", product="Reel 2")
-    old = sa.text("""UPDATE exhibit SET title = '{"en": "𠀀"}', prompt = '𠀀'""")
-    db.run(lambda s, _a: s.execute(old), scenario.staff)
+    legacy_update = sa.text("""UPDATE exhibit SET title = '{"en": "𠀀"}', prompt = '𠀀'""")
+    db.run(lambda s, _a: s.execute(legacy_update), scenario.staff)
     change = {"title": {"en": "Fixed"}, "prompt": "𠀀", "url": ""}
     for _ in range(2):
         db.run(evidence.edit_exhibit, scenario.staff, exhibit_id=exhibit.id, **change)
@@ -80,7 +80,7 @@ def test_adding_an_exhibit_again_can_only_narrow_its_audience(scenario, files):
     assert add(scenario, files).addressee_only
 
 
-def test_template_accepts_the_gap_of_a_removed_exhibit(scenario, files):
+def test_removed_exhibit_is_not_reported_missing_and_brief_allows_number_gaps(scenario, files):
     brief = compose(scenario).brief
     db.run(evidence.remove_exhibit, scenario.staff, exhibit_id=add(scenario, files).id)
     assert [e.number for e in db.read(list_missing_exhibits, scenario.staff, scenario.campaign_id)] == [

@@ -32,6 +32,7 @@ def scenario(database) -> WorksScenario:
 
 
 def add(scenario, files, act=None, **changes):
+    """Add an exhibit with default values and *changes*, as staff unless *act* is given."""
     values = {
         "title": {"en": "A clip", "ja": "動画"},
         "captured_at": AT - timedelta(days=1),
@@ -165,29 +166,29 @@ def test_concurrently_added_exhibits_get_distinct_numbers(scenario, files):
 @pytest.mark.asvs("3.2.1", "5.4.1")
 def test_staff_upload_exhibits_and_only_participants_download_them_as_attachments(app):
     scenario = make_works_scenario()
-    staff, member, outsider = (
+    staff, participant, outsider = (
         client_with_new_seat(app, act) for act in (scenario.staff, scenario.one, scenario.stranger)
     )
-    home = f"/campaigns/{scenario.campaign_id}/exhibits"
-    assert "No exhibits yet." in text_of(page(member.get(home).text))
+    list_url = f"/campaigns/{scenario.campaign_id}/exhibits"
+    assert "No exhibits yet." in text_of(page(participant.get(list_url).text))
     fields = {"title_en": "A <b>clip", "captured_at": "2026-11-01T10:00", "url": "https://product.example/1"}
-    assert submit(staff, f"{home}/new", **fields).status_code == 422
-    hostile = (io.BytesIO(b"<script>alert(1)</script>"), "page.html")
-    assert submit(staff, f"{home}/new", **fields, work="Cloud Story", file=hostile).status_code == 303
-    text = text_of(page(member.get(home).text))
+    assert submit(staff, f"{list_url}/new", **fields).status_code == 422
+    html_file = (io.BytesIO(b"<script>alert(1)</script>"), "page.html")
+    assert submit(staff, f"{list_url}/new", **fields, work="Cloud Story", file=html_file).status_code == 303
+    text = text_of(page(participant.get(list_url).text))
     assert "A <b>clip" in text
     assert "Related work: Cloud Story" in text
     (exhibit,) = db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff)
     assert exhibit.captured_at == datetime(
         2026, 11, 1, 1, 0, tzinfo=UTC
     )  # typed in the association's time zone
-    response = member.get(f"/exhibits/{exhibit.id}/file")
+    response = participant.get(f"/exhibits/{exhibit.id}/file")
     assert response.data == b"<script>alert(1)</script>"
     assert response.mimetype == "application/octet-stream"
     assert response.headers["Content-Disposition"].startswith("attachment")
     assert outsider.get(f"/exhibits/{exhibit.id}/file").status_code == 404
-    assert outsider.get(home).status_code == 404
-    assert member.get(f"{home}/new").status_code == 403
+    assert outsider.get(list_url).status_code == 404
+    assert participant.get(f"{list_url}/new").status_code == 403
 
 
 def test_removing_an_unknown_exhibit_raises_not_found(scenario):

@@ -26,7 +26,7 @@ from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works
 SALT = WorkRow("塩の道", kind=WorkKind.film, url="https://mist.example/salt/")
 
 
-# --- the forms ------------------------------------------------------------------------------------
+# --- notice formats -------------------------------------------------------------------------------
 
 
 def test_a_work_is_described_in_one_line():
@@ -35,15 +35,15 @@ def test_a_work_is_described_in_one_line():
 
 
 def test_google_notice_lists_each_work_followed_by_its_urls():
-    numbered = replace(SALT, identifiers=(Identifier(IdentifierScheme.isbn, "9784088725093", checked=True),))
+    with_isbn = replace(SALT, identifiers=(Identifier(IdentifierScheme.isbn, "9784088725093", checked=True),))
     infringed = [
-        takedown_formats.InfringedWork(numbered, ("https://x.example/1", "https://x.example/2")),
+        takedown_formats.InfringedWork(with_isbn, ("https://x.example/1", "https://x.example/2")),
         takedown_formats.InfringedWork(MIST, ("https://x.example/1",)),
     ]
     (file,) = takedown_formats.write_google_notices(infringed)
     assert file.decode().splitlines() == [
         "# 塩の道, Film",
-        f"# {numbered.identifiers[0]}",
+        f"# {with_isbn.identifiers[0]}",
         "# https://mist.example/salt/",
         "https://x.example/1",
         "https://x.example/2",
@@ -172,7 +172,7 @@ def test_takedown_notice_reports_an_error_for_each_unusable_title(database, file
     scenario = make_works_scenario()
     hidden = WorkRow("夜の市", consent=WorkListing.addressee)
     submission = scenario.submit_works(scenario.one, MIST, SALT, replace(SALT, kind=WorkKind.tv), hidden)
-    scenario.submit_works(scenario.other, MIST, ROCKET)  # also lists the first: not settled
+    scenario.submit_works(scenario.other, MIST, ROCKET)  # MIST now has an unsettled claim.
     exhibit = add_exhibit(scenario, files, "動画", "https://x.example/1")
     with pytest.raises(ValidationError) as error:
         build_notice(
@@ -205,9 +205,9 @@ def test_takedown_notice_reports_an_error_for_each_unusable_title(database, file
 def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(database, files):
     """This covers duplicate rows of the work, whether staff or the member itself decided the claim."""
     scenario = make_works_scenario()
-    twice = replace(MIST, code="2", title_en="")
-    submission = scenario.submit_works(scenario.one, MIST, twice, ROCKET, SALT)
-    others = scenario.submit_works(scenario.other, MIST, ROCKET)
+    duplicate = replace(MIST, code="2", title_en="")
+    submission = scenario.submit_works(scenario.one, MIST, duplicate, ROCKET, SALT)
+    other_submission = scenario.submit_works(scenario.other, MIST, ROCKET)
     exhibit = add_exhibit(scenario, files, "動画", "https://x.example/1")
 
     def list_errors(numbers="1 2 3") -> list[str]:
@@ -220,14 +220,14 @@ def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(data
     owners = {claim.key: [scenario.other.member_id] for claim in claims}
     scope = {"campaign_id": scenario.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}
     db.run(works.settle_claims, scenario.staff, **scope, owners=owners)
-    rocket = {"keys": [claims[1].key], "answer": NOT_OURS}
-    db.run(works.answer_claims, scenario.one, **scenario.scope(scenario.one), **rocket)
+    disclaimer = {"keys": [claims[1].key], "answer": NOT_OURS}
+    db.run(works.answer_claims, scenario.one, **scenario.scope(scenario.one), **disclaimer)
     assert ["not listed as this company’s work" in message for message in list_errors()] == [True] * 3
     db.run(
         works.return_submission,
         scenario.staff,
         **scenario.scope(scenario.other),
-        submission_id=others.id,
+        submission_id=other_submission.id,
         reason="Again.",
     )
     assert len(list_errors("3")) == 1  # disclaimed, although no other member lists it now
@@ -263,15 +263,15 @@ def test_takedown_page_prefills_titles_and_offers_google_and_lumen_files(app, fi
     exhibit = add_exhibit(scenario, files, "動画「塩の道」", "https://x.example/1")
     path = f"/campaigns/{scenario.campaign_id}/exhibits/notice/{scenario.one.member_id}/{submission.id}"
     for client in (client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)):
-        offer = f"/campaigns/{scenario.campaign_id}/works/members/{scenario.one.member_id}/submissions/{submission.id}/files"
-        assert f'href="{path}"' in client.get(offer).text
+        files_url = f"/campaigns/{scenario.campaign_id}/works/members/{scenario.one.member_id}/submissions/{submission.id}/files"
+        assert f'href="{path}"' in client.get(files_url).text
         response = client.get(path)
         assert "塩の道</textarea>" in response.text
         for expected in ("https://x.example/1", "Sender and recipient", "You must send the notice yourself"):
             assert expected in text_of(page(response.text))
-        txt = submit(client, path, on=path, do="google", **{exhibit.id: "塩の道"})
-        assert txt.headers["Content-Disposition"] == 'attachment; filename="notice-google.txt"'
-        assert txt.text.endswith("\nhttps://x.example/1\n")
+        download = submit(client, path, on=path, do="google", **{exhibit.id: "塩の道"})
+        assert download.headers["Content-Disposition"] == 'attachment; filename="notice-google.txt"'
+        assert download.text.endswith("\nhttps://x.example/1\n")
         assert (
             "塩の道"
             in submit(client, path, on=path, do="lumen", **{exhibit.id: "1"}).json["notice"][
@@ -281,9 +281,9 @@ def test_takedown_page_prefills_titles_and_offers_google_and_lumen_files(app, fi
         assert (
             submit(client, path, on=path, do="google").status_code == 422
         )  # prefilled titles count only if submitted
-        wrong = submit(client, path, on=path, do="lumen", **{exhibit.id: "知らない題"})
-        assert wrong.status_code == 422
-        assert "“知らない題” is not in the works list" in text_of(page(wrong.text))
+        rejected = submit(client, path, on=path, do="lumen", **{exhibit.id: "知らない題"})
+        assert rejected.status_code == 422
+        assert "“知らない題” is not in the works list" in text_of(page(rejected.text))
 
 
 def test_takedown_page_explains_that_an_exhibit_url_is_required(app, files):

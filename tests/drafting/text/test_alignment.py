@@ -73,13 +73,13 @@ def test_block_ids_are_preserved_and_never_reused():
     st.lists(st.lists(st.sampled_from(list(TEXTS.values())), max_size=4), min_size=1, max_size=3),
     st.lists(st.lists(st.sampled_from(list(TEXTS.values())), max_size=4), min_size=1, max_size=3),
 )
-def test_republishing_same_text_gives_same_ids_and_digest(first, second):
+def test_republishing_same_text_gives_same_digest(first, second):
     """The editing format's own paragraph numbering must not affect the digest."""
     names = "abc"
     older = document(**dict(zip(names, first, strict=False)))
-    counted = document(**dict(zip(names, second, strict=False)))
-    published = preserve_block_ids(older, counted)
-    assert preserve_block_ids(published, counted).digest == published.digest
+    draft = document(**dict(zip(names, second, strict=False)))
+    published = preserve_block_ids(older, draft)
+    assert preserve_block_ids(published, draft).digest == published.digest
 
 
 @given(st.permutations(list(TEXTS.values())), st.integers(0, 5))

@@ -82,8 +82,8 @@ def test_source_is_parsed_into_record_json_format():
 def test_document_digest_covers_exactly_four_record_fields():
     document = letter()
     record = {**document.as_json(), "reference": "FCA-2026-0001"}
-    four = {key: record[key] for key in ("languages", "prevails", "subject", "sections")}
-    assert document.digest == digest_of(json.loads(json.dumps(four)))
+    covered_fields = {key: record[key] for key in ("languages", "prevails", "subject", "sections")}
+    assert document.digest == digest_of(json.loads(json.dumps(covered_fields)))
     assert document_from_json(record) == document
 
 

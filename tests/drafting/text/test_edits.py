@@ -92,7 +92,7 @@ def test_overlapping_or_impossible_changes_raise_conflict(changes):
 
 
 def test_change_is_rebased_onto_edited_text():
-    three = make_rewording(P1, "The Members have seen three clips.", "The Members have seen four clips.")
+    change = make_rewording(P1, "The Members have seen three clips.", "The Members have seen four clips.")
     edited = apply_changes(
         TEXT,
         [
@@ -100,10 +100,10 @@ def test_change_is_rebased_onto_edited_text():
             make_rewording(P1, "The Members have seen three clips.", "All Members have seen three clips."),
         ],
     )
-    later = rebase_change(three, TEXT, edited)
-    assert list_blocks(apply_changes(edited, [later]))[1] == (None, "All Members have seen four clips.")
-    assert rebase_change(three, TEXT, apply_changes(TEXT, [three])) is None  # Already applied.
-    assert rebase_change(three, TEXT, apply_changes(TEXT, [TextChange(ChangeKind.remove, P1)])) is None
+    rebased = rebase_change(change, TEXT, edited)
+    assert list_blocks(apply_changes(edited, [rebased]))[1] == (None, "All Members have seen four clips.")
+    assert rebase_change(change, TEXT, apply_changes(TEXT, [change])) is None  # Already applied.
+    assert rebase_change(change, TEXT, apply_changes(TEXT, [TextChange(ChangeKind.remove, P1)])) is None
     move = TextChange(ChangeKind.move, P1, behind=("law", "p1"))
     assert list_blocks(apply_changes(edited, [rebase_change(move, TEXT, edited)]))[-1] == (
         None,
@@ -119,9 +119,9 @@ def test_disjoint_rewordings_give_same_text_together_or_in_sequence(edits):
         if start > end + 1 and start + length <= len(source):
             changes.append(TextChange(ChangeKind.reword, P1, start, start + length, text))
             end = start + length
-    at_once = get_passage_source(apply_changes(TEXT, changes), P1)
+    combined = get_passage_source(apply_changes(TEXT, changes), P1)
     expected, shift = source, 0
     for change in changes:
         expected = expected[: change.start + shift] + change.text + expected[change.end + shift :]
         shift += len(change.text) - (change.end - change.start)
-    assert at_once == expected
+    assert combined == expected

@@ -38,8 +38,8 @@ def test_source_is_parsed_into_text_emphasis_and_footnote_spans(source, pieces):
 @given(st.lists(st.tuples(st.sampled_from(SpanKind), SIGNS), max_size=6))
 def test_spans_round_trip_through_source(drawn):
     pieces = []
-    for kind, signs in drawn:
-        text = signs if kind is WORDS else signs.strip()
+    for kind, chars in drawn:
+        text = chars if kind is WORDS else chars.strip()
         if not text or (pieces and pieces[-1].kind is kind is WORDS):
             continue
         pieces.append(Span(kind, text))

@@ -42,9 +42,9 @@ def test_conflicting_edits_keep_both_versions():
     merged = merge_texts(BASE, BASE.replace("Two.", "Two A."), BASE.replace("Two.", "Two B."))
     assert merged.touching == (("Two A.", "Two B."),)
     assert split_passages(merged.text)[2:6] == ["One.", "Two A.", "Two B.", "Three."]
-    gone = merge_texts(BASE, BASE.replace("Two.\n\n", ""), BASE.replace("Two.", "Two B."))
-    assert gone.touching == (("", "Two B."),)
-    assert "Two B." in gone.text
+    with_deletion = merge_texts(BASE, BASE.replace("Two.\n\n", ""), BASE.replace("Two.", "Two B."))
+    assert with_deletion.touching == (("", "Two B."),)
+    assert "Two B." in with_deletion.text
 
 
 WORDS = st.lists(st.sampled_from(["a", "b", "c", "d", "e", "1. x", "2. y", "## h"]), max_size=7)

@@ -87,7 +87,7 @@ def test_image_without_description_or_over_the_limit_is_reported(replacement, me
         (IMAGE, "Fees by year", "Fees by year"),
     ],
 )
-def test_swapped_image_or_changed_kind_is_shown_and_is_no_correction(old, new, shown):
+def test_swapped_image_or_changed_kind_is_in_redline_and_rejected_as_correction(old, new, shown):
     before = parse()
     after = preserve_block_ids(before, parse(SOURCE.replace(old, new)))
     (row,) = (row for row in compare_documents(before, after, "en") if row.change is not DiffKind.same)

@@ -85,6 +85,7 @@ PARAGRAPHS = st.lists(WORDS, min_size=1, max_size=5)
 
 
 def doc(sections):
+    """Build an English document from paragraphs by section ID. The text "x" becomes a demand."""
     number = 0
     source = "# Subject\n"
     for section_id, paragraphs in sections.items():
@@ -127,7 +128,7 @@ def test_redline_reconstructs_old_and_new_document(old, new):
         for line in lines
         if line.is_old and line.kind != "heading"
     ]
-    for section in before.sections["en"]:  # the order within each section is kept, and that of the sections
+    for section in before.sections["en"]:  # Block order and section order are both preserved.
         assert [text for item, text in blocks if item == section.id] == [
             get_block_text(item) for item in section.blocks
         ]
@@ -157,6 +158,7 @@ TALK = "The Association is ready to talk at any time."
 
 
 def moves(lines):
+    """Return (section, change, other heading, other number, diff) for both ends of each move."""
     return [
         (line.section_id, line.change.value, line.other.heading, line.other.number, format_diff(line.pieces))
         for line in lines

@@ -46,10 +46,10 @@ def test_editing_released_clause_requires_new_review(app: Flask) -> None:
         element.get("value") for element in page(html).iter("input") if element.get("name") == "shown"
     )
     decision = {"do": "release", "shown": digest, "reason": ""}
-    decide = {"on": "/clauses/uk-voice"}
-    assert submit(counsel, "/clauses/uk-voice/decision", **decide, **decision).status_code == 422
+    form_page = {"on": "/clauses/uk-voice"}
+    assert submit(counsel, "/clauses/uk-voice/decision", **form_page, **decision).status_code == 422
     decision["reason"] = "Read in the official text."
-    assert submit(counsel, "/clauses/uk-voice/decision", **decide, **decision).status_code == 303
+    assert submit(counsel, "/clauses/uk-voice/decision", **form_page, **decision).status_code == 303
     response = counsel.get("/clauses/uk-voice")
     assert "Nori Example" in response.text
     assert "Counsel must review this wording" not in response.text
@@ -59,8 +59,8 @@ def test_editing_released_clause_requires_new_review(app: Flask) -> None:
     assert submit(staff, "/clauses/uk-voice/edit", **changed).status_code == 303
     response = staff.get("/clauses/uk-voice")
     assert "Counsel must review this wording" in response.text
-    marked = [text_of(element) for tag in ("del", "ins") for element in page(response.text).iter(tag)]
-    assert marked == ["this", "that"]
+    changed_words = [text_of(element) for tag in ("del", "ins") for element in page(response.text).iter(tag)]
+    assert changed_words == ["this", "that"]
     response = submit(staff, "/clauses/uk-voice/edit", **changed)
     assert response.status_code == 409
     assert "Another user" in response.text
@@ -71,10 +71,10 @@ def test_clause_list_filters_by_jurisdiction_purpose_state_and_text(app: Flask) 
     index = staff.get("/clauses").text
     assert len(rows(index)) < 20
     assert "/clauses?purpose=law&amp;under=uk" in index
-    everything = rows(staff.get("/clauses?sort=purpose").text)
-    assert len(everything) > 50
+    all_rows = rows(staff.get("/clauses?sort=purpose").text)
+    assert len(all_rows) > 50
     assert rows(staff.get("/clauses?state=unverified").text) == [
-        row for row in everything if "Needs legal review" in row
+        row for row in all_rows if "Needs legal review" in row
     ]
     assert all("United Kingdom" in row for row in rows(staff.get("/clauses?under=uk&purpose=law").text))
     assert len(rows(staff.get("/clauses?q=29A").text)) == 2
@@ -114,9 +114,9 @@ def test_clause_edit_form_is_prefilled_with_latest_version(app: Flask) -> None:
 
 def test_only_counsel_review_gives_clause_reviewed_status(app: Flask) -> None:
     counsel = client_with_new_seat(app, create_user(Role.counsel, "Nori Example"))
-    listed = counsel.get("/clauses?sort=purpose").text
-    assert "drafted by AI and supplied without legal review" in listed
-    assert not any("Reviewed by counsel" in row for row in rows(listed))
+    list_html = counsel.get("/clauses?sort=purpose").text
+    assert "drafted by AI and supplied without legal review" in list_html
+    assert not any("Reviewed by counsel" in row for row in rows(list_html))
     assert [state for state, (_, tone) in STATE_LABELS.items() if tone == "good"] == [ClauseStatus.released]
 
     html = counsel.get("/clauses/us-output").text

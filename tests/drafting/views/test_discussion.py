@@ -90,24 +90,24 @@ def test_staff_can_accept_adapt_and_decline_member_proposals(app, scenario):
         client_of(app, scenario.staff),
         passage_url(scenario),
     )
-    _place, words = get_passage(scenario)
-    assert words in member_client.get(passage_path).text  # the form begins with the passage
+    _place, wording = get_passage(scenario)
+    assert wording in member_client.get(passage_path).text  # The form is prefilled with the passage.
     proposal_url = f"{passage_path}/proposals/en"
     assert (
         "is the same as the current wording"
-        in submit(member_client, proposal_url, on=passage_path, **{"en-text": words}).text
+        in submit(member_client, proposal_url, on=passage_path, **{"en-text": wording}).text
     )
     submit(
         member_client, proposal_url, on=passage_path, **{"en-text": "Shorter.", "en-reason": "It is long."}
     )
     submit(member_client, proposal_url, on=passage_path, **{"en-text": "One more.", "en-kind": "insert"})
-    submit(member_client, proposal_url, on=passage_path, **{"en-text": words, "en-kind": "remove"})
+    submit(member_client, proposal_url, on=passage_path, **{"en-text": wording, "en-kind": "remove"})
     first, second, third = list_proposals(scenario)
     assert (first.after, second.after, third.after) == ("Shorter.", "One more.", "")
     response = staff.get(f"/proposals/{second.id}/adapt?back=javascript:alert(1)")
     assert 'href="javascript' not in response.text
-    instead = {"instead_of": words, "text": "Another."}
-    assert submit(staff, f"/proposals/{second.id}/adapt", **instead).status_code == 303
+    fields = {"instead_of": wording, "text": "Another."}
+    assert submit(staff, f"/proposals/{second.id}/adapt", **fields).status_code == 303
     assert (
         submit(staff, f"/proposals/{first.id}/accept", on=passage_path, back=passage_path).status_code == 303
     )
@@ -120,24 +120,24 @@ def test_staff_can_accept_adapt_and_decline_member_proposals(app, scenario):
 
 
 def test_accepting_outdated_proposal_shows_both_texts(app, scenario):
-    staff, (place, words) = client_of(app, scenario.staff), get_passage(scenario)
-    (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, 0, len(words), "Ours."))
+    staff, (place, text) = client_of(app, scenario.staff), get_passage(scenario)
+    (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, 0, len(text), "Ours."))
     edit_working_copy(
-        scenario, TextChange(ChangeKind.reword, place, 0, len(words), words.replace("the", "some", 1))
+        scenario, TextChange(ChangeKind.reword, place, 0, len(text), text.replace("the", "some", 1))
     )
     response = submit(staff, f"/proposals/{proposal.id}/accept", on=passage_url(scenario))
     assert response.status_code == 409
     assert "Ours." in response.text
-    assert words.replace("the", "some", 1) in response.text
+    assert text.replace("the", "some", 1) in response.text
 
 
 @pytest.mark.integration
 def test_moderated_contributions_are_shared_only_after_staff_approval(app, scenario):
     staff, member_client = client_of(app, scenario.staff), client_of(app, get_signatory(scenario))
-    rules, passage_path = f"/campaigns/{scenario.campaign_id}/discussion", passage_url(scenario)
+    rules_url, passage_path = f"/campaigns/{scenario.campaign_id}/discussion", passage_url(scenario)
     assert "All members taking part" not in member_client.get(passage_path).text
-    assert submit(staff, rules, shared="never").status_code == 422
-    submit(staff, rules, shared="moderated", named="y")
+    assert submit(staff, rules_url, shared="never").status_code == 422
+    submit(staff, rules_url, shared="moderated", named="y")
     saved_rules = db.read(policy.get_discussion_rules, scenario.staff, campaign_id=scenario.campaign_id)
     assert (saved_rules.shared, saved_rules.named) == (SharingMode.moderated, True)
     submit(
@@ -157,11 +157,11 @@ def test_moderated_contributions_are_shared_only_after_staff_approval(app, scena
         db.read(read, scenario.staff, revision_id=get_latest_revision(scenario).id)
         for read in (comments.list_threads, proposals.list_proposals)
     )
-    other = client_of(app, get_signatory(scenario, 1))
-    assert "For you all." not in other.get(passage_path).text
+    other_client = client_of(app, get_signatory(scenario, 1))
+    assert "For you all." not in other_client.get(passage_path).text
     for url in (f"/comments/{thread.id}/moderate", f"/proposals/{proposal.id}/moderate"):
         submit(staff, url, on=passage_path, back=passage_path, let="yes")
-    html = other.get(passage_path).text
+    html = other_client.get(passage_path).text
     assert "For you all." in html
     assert "Everybodyswording" in html
     assert "Company 0" in html
@@ -173,7 +173,7 @@ def test_moderated_contributions_are_shared_only_after_staff_approval(app, scena
         back=passage_path,
         reason="It is about us only.",
     )
-    assert "For you all." not in other.get(passage_path).text
+    assert "For you all." not in other_client.get(passage_path).text
     assert "It is about us only." in member_client.get(passage_path).text
     submit(member_client, f"/proposals/{proposal.id}/withdraw", on=passage_path, back=passage_path)
 
@@ -200,11 +200,11 @@ def test_discussion_email_has_subject_link_and_reason(app, outcome, language):
 @pytest.mark.integration
 @pytest.mark.parametrize("languages", [("en",), ("en", "ja")])
 def test_accepted_proposal_mentions_other_languages_only_if_there_are_any(app, scenario, languages):
-    place, words = get_passage(scenario)
-    (proposal,) = propose(scenario, edits.make_rewording(place, words, "We ask for an answer."))
+    place, text = get_passage(scenario)
+    (proposal,) = propose(scenario, edits.make_rewording(place, text, "We ask for an answer."))
     copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
-    chosen = {"sources": {code: code for code in languages}, "versions": {c: copy[c].version for c in copy}}
-    db.run(working_copy.set_languages, scenario.staff, letter_id=scenario.letter_id, prevails="en", **chosen)
+    kwargs = {"sources": {code: code for code in languages}, "versions": {c: copy[c].version for c in copy}}
+    db.run(working_copy.set_languages, scenario.staff, letter_id=scenario.letter_id, prevails="en", **kwargs)
     staff = client_of(app, scenario.staff)
     submit(staff, f"/proposals/{proposal.id}/accept", on=passage_url(scenario), back=passage_url(scenario))
     page = staff.get(passage_url(scenario)).text

@@ -77,7 +77,7 @@ def test_member_downloads_the_image_and_sees_that_replacing_it_is_not_imported(a
 
 @pytest.mark.integration
 def test_member_word_edits_become_private_proposals_and_comments(app, scenario, revision):
-    author, other = (scenario.signatories[item] for item in scenario.member_ids)
+    author, other_member = (scenario.signatories[item] for item in scenario.member_ids)
     client = client_of(app, author)
     response = upload(client, revision, download_and_edit(client, revision).save())
     assert response.status_code == 303
@@ -94,7 +94,7 @@ def test_member_word_edits_become_private_proposals_and_comments(app, scenario, 
     proposals, threads = list_contributions(author, revision)
     assert [(item.change.text, item.source) for item in proposals] == [("within ten days", "Letter.docx")]
     assert [item.comments[0].text for item in threads] == ["Is this so for every work?"]
-    assert list_contributions(other, revision) == ((), ()), "the participants are competitors"
+    assert list_contributions(other_member, revision) == ((), ()), "the participants are competitors"
     assert "no longer available" in client.get(response.location).text, "the upload must be deleted"
 
 

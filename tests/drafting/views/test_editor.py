@@ -74,21 +74,21 @@ def test_conflicting_autosave_does_not_overwrite_other_edit(app: Flask, scenario
     staff = client_of(app, scenario.staff)
     url = f"/drafts/{scenario.letter_id}/edit"
     form = get_form_fields(staff.get(url).text)
-    theirs = {**form, "text_en": form["text_en"] + "\n\nTheirs.\n"}
-    staff.post(url, data=theirs)
-    mine = {**form, "text_en": form["text_en"] + "\n\nMine.\n"}
+    their_form = {**form, "text_en": form["text_en"] + "\n\nTheirs.\n"}
+    staff.post(url, data=their_form)
+    my_form = {**form, "text_en": form["text_en"] + "\n\nMine.\n"}
     for _ in range(2):  # Also when repeated with the returned versions.
-        response = staff.post(url, data=mine, headers=AUTOSAVE_HEADERS)
+        response = staff.post(url, data=my_form, headers=AUTOSAVE_HEADERS)
         assert response.status_code == 409
         assert "Select “Save” to see both versions." in get_save_status(response.text)
-        mine |= {
+        my_form |= {
             name: value
             for name, value in get_form_fields(response.text).items()
             if name.startswith("version_")
         }
     assert "Theirs." in get_saved_texts(scenario)["en"]
     assert "Mine." not in get_saved_texts(scenario)["en"]
-    manual_save = staff.post(url, data=mine)
+    manual_save = staff.post(url, data=my_form)
     assert manual_save.status_code == 409
     assert "Theirs." in manual_save.text
     assert "Mine." in manual_save.text
@@ -106,8 +106,8 @@ def test_merged_text_is_stored_only_on_explicit_save(app: Flask, scenario: Signo
     url = f"/drafts/{scenario.letter_id}/edit"
     form = get_form_fields(staff.get(url).text)
     staff.post(url, data={**form, "text_en": form["text_en"] + "\n\nTheirs.\n"})
-    mine = {**form, "text_en": form["text_en"].replace("# Request", "# Formal request", 1)}
-    conflict = staff.post(url, data=mine)
+    my_form = {**form, "text_en": form["text_en"].replace("# Request", "# Formal request", 1)}
+    conflict = staff.post(url, data=my_form)
     assert "<ins>Theirs.</ins>" in conflict.text, "the other edit is shown before merging"
     page_text, merged = merged_form(staff, url, get_form_fields(conflict.text))
     assert "The changes have been merged. Check the text, then save it." in page_text
@@ -122,8 +122,8 @@ def test_merge_shows_both_versions_of_conflicting_paragraph(app: Flask, scenario
     url = f"/drafts/{scenario.letter_id}/edit"
     form = get_form_fields(staff.get(url).text)
     staff.post(url, data={**form, "text_en": form["text_en"].replace("# Request", "# Demand", 1)})
-    mine = {**form, "text_en": form["text_en"].replace("# Request", "# Notice", 1)}
-    page_text, merged = merged_form(staff, url, mine)
+    my_form = {**form, "text_en": form["text_en"].replace("# Request", "# Notice", 1)}
+    page_text, merged = merged_form(staff, url, my_form)
     assert "These paragraphs have conflicting edits (English)." in page_text
     assert "# Demand" in merged["text_en"]
     assert "# Notice" in merged["text_en"]
@@ -134,14 +134,14 @@ def test_replacing_other_edit_requires_its_current_version(app: Flask, scenario:
     url = f"/drafts/{scenario.letter_id}/edit"
     form = get_form_fields(staff.get(url).text)
     staff.post(url, data={**form, "text_en": form["text_en"] + "\n\nTheirs.\n"})
-    mine = {**form, "text_en": form["text_en"] + "\n\nMine.\n"}
-    (replace_value,) = re.findall(r'name="replace" value="(en:\d+)"', staff.post(url, data=mine).text)
+    my_form = {**form, "text_en": form["text_en"] + "\n\nMine.\n"}
+    (replace_value,) = re.findall(r'name="replace" value="(en:\d+)"', staff.post(url, data=my_form).text)
     current = get_form_fields(staff.get(url).text)
     staff.post(url, data={**current, "text_en": current["text_en"] + "\n\nTheirs again.\n"})
-    conflict = staff.post(url, data={**mine, "replace": replace_value})
+    conflict = staff.post(url, data={**my_form, "replace": replace_value})
     assert conflict.status_code == 409
     (replace_value,) = re.findall(r'name="replace" value="(en:\d+)"', conflict.text)
-    assert staff.post(url, data={**mine, "replace": replace_value}).status_code == 303
+    assert staff.post(url, data={**my_form, "replace": replace_value}).status_code == 303
     assert "Mine." in get_saved_texts(scenario)["en"]
     assert "Theirs" not in get_saved_texts(scenario)["en"]
 

@@ -35,7 +35,7 @@ def staff(app, scenario):
 
 @pytest.fixture
 def imported_revision(scenario):
-    """Point the scenario at a published letter of the association's own."""
+    """Import and publish a letter, and make it the scenario's current letter."""
     imported = import_text(ENGLISH, markdown=True)
     scenario.letter_id = db.run(
         create_imported_letter, scenario.staff, campaign_id=scenario.campaign_id, imported=imported
@@ -44,6 +44,7 @@ def imported_revision(scenario):
 
 
 def start(staff, scenario, /, **data):
+    """Submit the new-letter form. A letter that it creates becomes the scenario's current letter."""
     response = submit(staff, f"/campaigns/{scenario.campaign_id}/letters/new", **data)
     if response.status_code == 303:
         scenario.letter_id = response.location.split("/")[-2]
@@ -51,6 +52,7 @@ def start(staff, scenario, /, **data):
 
 
 def sources(scenario):
+    """Return the working copy's source text by language."""
     copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     return {code: text.text for code, text in copy.items()}
 
@@ -82,7 +84,7 @@ def test_word_import_and_copy_reproduce_the_letter(staff, scenario, imported_rev
     assert sources(scenario) == expected
 
 
-def test_selected_option_overrides_preselected_earlier_letter(staff, scenario):
+def test_template_or_paste_option_overrides_preselected_letter_to_copy(staff, scenario):
     earlier = scenario.letter_id
     assert "/brief" in start(staff, scenario, start="template", copy=earlier).location
     start(staff, scenario, start="paste", text=GERMAN[GERMAN.index("**Betreff") :], copy=earlier)
@@ -146,12 +148,12 @@ def test_translation_can_differ_in_structure_and_be_removed(staff, scenario, imp
     ((section_id, block_id),) = [(s.id, b.id) for s in revision.document.sections["ja"] for b in s.blocks]
     page_text = text_of(page(staff.get(f"/revisions/{revision.id}/passages/{section_id}/{block_id}").text))
     assert ("延期を" in page_text, "Dear Commissioner" in page_text) == (True, False)
-    place = {"language": "ja", "place": (section_id, block_id), "audience": Audience.staff}
-    db.run(comments.add_comment, scenario.staff, revision_id=revision.id, quote="", text="Good.", **place)
-    stale = get_form_fields(staff.get(f"/drafts/{scenario.letter_id}/edit").text)
+    target = {"language": "ja", "place": (section_id, block_id), "audience": Audience.staff}
+    db.run(comments.add_comment, scenario.staff, revision_id=revision.id, quote="", text="Good.", **target)
+    stale_form = get_form_fields(staff.get(f"/drafts/{scenario.letter_id}/edit").text)
     assert edit(staff, scenario, languages="yes", language_ja="en").status_code == 422
     edit(staff, scenario, languages="yes", language_ja="", language_en="nl")
-    assert staff.post(f"/drafts/{scenario.letter_id}/edit", data=stale).status_code == 409
+    assert staff.post(f"/drafts/{scenario.letter_id}/edit", data=stale_form).status_code == 409
     latest = scenario.publish()
     assert (latest.document.languages, latest.document.prevails) == (("nl",), "nl")
     assert [
@@ -188,7 +190,7 @@ def test_consecutive_insertions_keep_their_order(scenario, imported_revision, or
     ]
 
 
-def test_proposals_on_equal_cells_reach_their_own_cells(scenario, imported_revision):
+def test_proposals_on_identical_table_cells_change_the_right_cell(scenario, imported_revision):
     section = imported_revision.document.sections["en"][1]
     north, south = ((section.id, block.id) for block in section.blocks if block.text == "Yes")
     created = propose(

@@ -67,8 +67,8 @@ def test_text_sent_to_counsel_blocks_publishing_until_cleared(app: Flask, scenar
     assert "Counsel must review it" in html
     assert "Request legal review" not in html, "review was already requested"
     (hold,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
-    listed = staff.get(f"/campaigns/{scenario.campaign_id}/wording").text
-    assert "<mark>None of the Members will license</mark>" in listed
+    holds_html = staff.get(f"/campaigns/{scenario.campaign_id}/wording").text
+    assert "<mark>None of the Members will license</mark>" in holds_html
     assert "item is awaiting review by counsel" in staff.get("/").text
     assert decide(staff, hold.id, clear="1", reason="") == 422
     assert decide(staff, hold.id, refuse="1", reason="A joint refusal.") == 303
@@ -85,5 +85,5 @@ def test_officer_and_member_cannot_open_counsel_review_pages(app: Flask, scenari
     (hold,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
     officer = client_of(app, scenario.officers[0])
     assert officer.get(f"/wording/{hold.id}").status_code == 403
-    member = client_of(app, scenario.signatories[scenario.member_ids[0]])
-    assert member.get(f"/campaigns/{scenario.campaign_id}/wording").status_code in {403, 404}
+    member_client = client_of(app, scenario.signatories[scenario.member_ids[0]])
+    assert member_client.get(f"/campaigns/{scenario.campaign_id}/wording").status_code in {403, 404}

@@ -25,7 +25,7 @@ def scenario(app: Flask) -> SignoffScenario:
 def move_paragraph_and_deadline(code: str, text: str) -> str:
     """Move the first paragraph of the facts to the end of the law section, and postpone the deadline."""
     parts = text.strip().split("\n\n")
-    headings = [at for at, part in enumerate(parts) if part.startswith("## ")]
+    headings = [index for index, part in enumerate(parts) if part.startswith("## ")]
     parts.insert(headings[4] - 1, parts.pop(headings[1] + 1))
     return "\n\n".join(parts).replace(DUE, LATER)
 
@@ -41,14 +41,14 @@ def test_redline_page_labels_moves_and_collapses_unchanged_text(
 ) -> None:
     scenario.publish("One paragraph stands elsewhere.", move_paragraph_and_deadline)
     first, second = list_revision_ids(scenario)
-    member = client_of(app, scenario.signatories[scenario.member_ids[0]])
-    collapsed = member.get(f"/revisions/{second}/changes/{first}").text
+    client = client_of(app, scenario.signatories[scenario.member_ids[0]])
+    collapsed = client.get(f"/revisions/{second}/changes/{first}").text
     page_text = text_of(page(collapsed))
     assert len(re.findall("Moved from “[^”]+”, paragraph 1\\.", page_text)) == 2, "once in each language"
     assert len(re.findall("Moved to “[^”]+”, paragraph \\d\\.", page_text)) == 2
     assert "unchanged paragraphs" in page_text
     assert f"<del>{DUE}</del><ins>{LATER}</ins>" in collapsed
-    expanded = member.get(f"/revisions/{second}/changes/{first}?whole=yes").text
+    expanded = client.get(f"/revisions/{second}/changes/{first}?whole=yes").text
     assert "unchanged paragraphs" not in expanded
 
 
@@ -64,17 +64,19 @@ def test_company_that_signed_is_linked_to_changes_since_signing(
     scenario.publish("A word.", lambda _code, text: text.replace(LATER, LATER[:-2] + "28"))
     first, _, third = list_revision_ids(scenario)
     url = f"/revisions/{third}/changes/{first}"
-    signed, other = (client_of(app, scenario.signatories[member_id]) for member_id in scenario.member_ids)
-    assert f'href="{url}">{SINCE}' in signed.get(f"/revisions/{third}").text
-    assert SINCE not in signed.get(f"/revisions/{first}").text
-    assert SINCE not in other.get(f"/revisions/{third}").text
+    signer, non_signer = (
+        client_of(app, scenario.signatories[member_id]) for member_id in scenario.member_ids
+    )
+    assert f'href="{url}">{SINCE}' in signer.get(f"/revisions/{third}").text
+    assert SINCE not in signer.get(f"/revisions/{first}").text
+    assert SINCE not in non_signer.get(f"/revisions/{third}").text
     assert (
         f'href="{url}">Review changes since you signed'
-        in signed.get(f"/campaigns/{scenario.campaign_id}/steps").text
+        in signer.get(f"/campaigns/{scenario.campaign_id}/steps").text
     )
     scenario.open(deadline=datetime.now(UTC) + timedelta(days=7))  # The page shows changes while it is open.
-    assert f'href="{url}">View full comparison' in signed.get(f"/rounds/{scenario.round.id}/sign").text
-    notes = text_of(page(signed.get(url).text))
+    assert f'href="{url}">View full comparison' in signer.get(f"/rounds/{scenario.round.id}/sign").text
+    notes = text_of(page(signer.get(url).text))
     assert "Another deadline." in notes
     assert "A word." in notes
 
@@ -83,8 +85,8 @@ def test_company_that_signed_is_linked_to_changes_since_signing(
 def test_redline_pdf_shows_changes_and_is_reproducible(app: Flask, scenario: SignoffScenario) -> None:
     scenario.publish("One paragraph stands elsewhere.", move_paragraph_and_deadline)
     first, second = list_revision_ids(scenario)
-    member = client_of(app, scenario.signatories[scenario.member_ids[0]])
-    response = member.get(f"/revisions/{second}/changes/{first}.pdf")
+    client = client_of(app, scenario.signatories[scenario.member_ids[0]])
+    response = client.get(f"/revisions/{second}/changes/{first}.pdf")
     assert response.mimetype == "application/pdf"
     assert "changes-1-2.pdf" in response.headers["Content-Disposition"]
     pages = extract_pdf_pages(response.data)
@@ -94,4 +96,4 @@ def test_redline_pdf_shows_changes_and_is_reproducible(app: Flask, scenario: Sig
     all_text = "".join(pages)
     assert all_text.count("Moved from “") == 2
     assert DUE + LATER in re.sub(r"\s", "", all_text)
-    assert member.get(f"/revisions/{second}/changes/{first}.pdf").data == response.data
+    assert client.get(f"/revisions/{second}/changes/{first}.pdf").data == response.data

@@ -103,9 +103,9 @@ def get_state(scenario: SignoffScenario) -> wizard.WizardState:
 
 def test_completing_every_wizard_step_creates_letter(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
-    first = staff.get(wizard_url(scenario) + "?start=yes").location
-    assert "step 1 of 8" in staff.get(first).text
-    next_url = submit_step(staff, submit_step(staff, first, publication="letter"), add="coalition.flagships")
+    url = staff.get(wizard_url(scenario) + "?start=yes").location
+    assert "step 1 of 8" in staff.get(url).text
+    next_url = submit_step(staff, submit_step(staff, url, publication="letter"), add="coalition.flagships")
     assert next_url.endswith("/coalition")
     next_url = submit_step(
         staff,
@@ -147,8 +147,8 @@ def test_completing_every_wizard_step_creates_letter(app: Flask, scenario: Signo
     assert "Directive (EU) 2019/790" in preview
     assert "Exhibits 1 and 3" in preview
     assert "publish this letter in a separate version, without" in preview
-    edit = staff.post(wizard_url(scenario, "look"), data=fields(preview)).location
-    letter = db.read(drafting.get_letter, scenario.staff, letter_id=edit.split("/")[-2])
+    edit_url = staff.post(wizard_url(scenario, "look"), data=fields(preview)).location
+    letter = db.read(drafting.get_letter, scenario.staff, letter_id=edit_url.split("/")[-2])
     assert letter.brief["jurisdictions"] == ["eu", "jp"]
     assert letter.brief["coalition"] == {
         "categories": False,
@@ -194,9 +194,9 @@ def test_stale_step_save_is_rejected_and_shows_both_answers(app: Flask, scenario
     assert get_state(scenario).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Theirs."
     staff.post(wizard_url(scenario, "facts"), data=fields(response.text))
     assert get_state(scenario).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Mine."
-    other = fields(staff.get(wizard_url(scenario, "law")).text)
+    law_form = fields(staff.get(wizard_url(scenario, "law")).text)
     assert (
-        staff.post(wizard_url(scenario, "law"), data={**other, "jurisdictions": "jp"}).status_code == 303
+        staff.post(wizard_url(scenario, "law"), data={**law_form, "jurisdictions": "jp"}).status_code == 303
     ), "each step has its own version"
 
 
@@ -226,12 +226,12 @@ def test_wizard_can_start_from_example_or_earlier_letter(
 ) -> None:
     staff = client_of(app, scenario.staff)
     start_form = fields(staff.get(wizard_url(scenario)).text)
-    sent = {**start_form, "source": scenario.letter_id if source == "letter" else source}
-    assert staff.post(wizard_url(scenario, "begin"), data=sent).status_code == 303
+    form = {**start_form, "source": scenario.letter_id if source == "letter" else source}
+    assert staff.post(wizard_url(scenario, "begin"), data=form).status_code == 303
     assert get_state(scenario).lacks == {}
     assert "The legal position" in staff.get(wizard_url(scenario, "look")).text
     assert brief_from_toml(staff.get(wizard_url(scenario, "file")).data).demands
-    from_another_tab = {**sent, "form_id": "0" * 32}
+    from_another_tab = {**form, "form_id": "0" * 32}
     assert staff.post(wizard_url(scenario, "begin"), data=from_another_tab).status_code == 409, (
         "the answers have changed since"
     )
@@ -261,8 +261,8 @@ def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, scenario: Si
     staff = client_of(app, scenario.staff)
     assert list(errors(submit_step(staff, wizard_url(scenario, "tone"), 422, languages=[]))) == ["languages"]
     submit_step(staff, wizard_url(scenario, "tone"), languages=["ja"], prevails="en")
-    product = wizard_url(scenario, "product")
-    html = submit_step(staff, product, 422, **{"product-names-ja": "寓話"})
+    product_url = wizard_url(scenario, "product")
+    html = submit_step(staff, product_url, 422, **{"product-names-ja": "寓話"})
     assert errors(html) == {
         "product-kind-ja": "Enter a short description of the product.",
         "product-launched": "Enter the product’s release date.",
@@ -270,11 +270,11 @@ def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, scenario: Si
     assert "product-names-en" not in html
     assert "URL (optional)" in html
     assert "Release date (optional)" not in html
-    form = fields(staff.get(product).text)
+    form = fields(staff.get(product_url).text)
     assert form["product-names-ja"] == ["寓話"]
-    assert staff.post(product, data=form, headers={"HX-Request": "true"}).location == product
-    assert submit_step(staff, product, refresh="yes") == product
-    assert submit_step(staff, wizard_url(scenario, "addressee")) == product, "the defaults are enough"
+    assert staff.post(product_url, data=form, headers={"HX-Request": "true"}).location == product_url
+    assert submit_step(staff, product_url, refresh="yes") == product_url
+    assert submit_step(staff, wizard_url(scenario, "addressee")) == product_url, "the defaults are enough"
     assert errors(submit_step(staff, wizard_url(scenario, "law"), 422)) == {
         "jurisdictions": "Select an option."
     }
@@ -298,14 +298,14 @@ def test_an_invalid_step_prevents_creating_the_letter(app: Flask, scenario: Sign
 def test_missing_exhibit_files_are_reported_in_the_editor(app: Flask) -> None:
     scenario = build_scenario(1)
     staff = client_of(app, scenario.staff)
-    fifth = (
+    fifth_exhibit = (
         '[[exhibits]]\nnumber = 5\ntitle = { en = "Clip", ja = "動画" }\ncaptured_at = 2026-10-01T03:04:05Z'
     )
-    brief = f"{examples.load_example_brief('brief.toml', AT.date())}\n{fifth}".encode()
+    brief = f"{examples.load_example_brief('brief.toml', AT.date())}\n{fifth_exhibit}".encode()
     form = {**fields(staff.get(wizard_url(scenario)).text), "file": (io.BytesIO(brief), "brief.toml")}
-    editor = staff.post(f"/campaigns/{scenario.campaign_id}/letters/new", data=form).location
-    assert editor.endswith("/edit")
-    assert '">Upload exhibit files</a>' in staff.get(editor).text
+    editor_url = staff.post(f"/campaigns/{scenario.campaign_id}/letters/new", data=form).location
+    assert editor_url.endswith("/edit")
+    assert '">Upload exhibit files</a>' in staff.get(editor_url).text
 
 
 def test_letter_without_template_brief_cannot_start_wizard(app: Flask) -> None:

@@ -22,12 +22,12 @@ def list_deadlines(text):
 def test_example_deadlines_are_working_days_after_minimum_lead_time(name, on):
     text = examples.load_example_brief(name, on)
     country = detect_country(tomllib.loads(text)["addressee"].get("address", {}))
-    before = list_deadlines((examples.FOLDER / name).read_text("utf-8"))
-    days = list_deadlines(text)
-    assert len(days) == len(before) > 0
-    assert min(days) >= on + examples.MIN_LEAD_TIME
-    assert all(is_working_day(day, country) for day in days)
-    assert min(days) < max(on + examples.MIN_LEAD_TIME, min(before)) + timedelta(weeks=2), (
+    originals = list_deadlines((examples.FOLDER / name).read_text("utf-8"))
+    deadlines = list_deadlines(text)
+    assert len(deadlines) == len(originals) > 0
+    assert min(deadlines) >= on + examples.MIN_LEAD_TIME
+    assert all(is_working_day(day, country) for day in deadlines)
+    assert min(deadlines) < max(on + examples.MIN_LEAD_TIME, min(originals)) + timedelta(weeks=2), (
         "deadline too far away"
     )
 

@@ -54,14 +54,14 @@ def test_answers_in_deselected_language_are_retained(scenario):
 
 
 def test_compose_and_reset_require_current_wizard_version(scenario):
-    letter = {"brief": {}, "version": 0}
+    stale_args = {"brief": {}, "version": 0}
     with pytest.raises(ValidationError):
         db.run(wizard.compose_letter, scenario.staff, campaign_id=scenario.campaign_id, version=0)
     save(scenario, WizardStep.law, {"jurisdictions": ["jp"]}, 0)
     with pytest.raises(StaleDataError):
         db.run(wizard.compose_letter, scenario.staff, campaign_id=scenario.campaign_id, version=0)
     with pytest.raises(StaleDataError):
-        db.run(wizard.reset_wizard, scenario.staff, campaign_id=scenario.campaign_id, **letter)
+        db.run(wizard.reset_wizard, scenario.staff, campaign_id=scenario.campaign_id, **stale_args)
     db.run(wizard.reset_wizard, scenario.staff, campaign_id=scenario.campaign_id, brief={}, version=1)
     assert get_state(scenario).parts == {}
 
