@@ -65,7 +65,7 @@ class Browser:
         method: str,
         path: str,
         body: bytes | None = None,
-        kind: str = "application/x-www-form-urlencoded",
+        content_type: str = "application/x-www-form-urlencoded",
     ) -> PortalResponse:
         if self._connection is None:
             parts = urlsplit(self.url)
@@ -79,7 +79,7 @@ class Browser:
             )
         headers = {"Cookie": f"__Host-rensho={self.cookie}", "Origin": self.url, "Referer": self.url + path}
         if body is not None:
-            headers["Content-Type"] = kind
+            headers["Content-Type"] = content_type
         try:
             self._connection.request(method, path, body, headers)
             response = self._connection.getresponse()
@@ -129,12 +129,12 @@ class Signatory:
             if page.status != 200:
                 raise Unacknowledged(page)
             self.fields = hidden_fields(page.text)
-        values, before = {**self.fields, **APPROVE, "key": key or new_id()}, self.browser.cookie
+        values, old_cookie = {**self.fields, **APPROVE, "key": key or new_id()}, self.browser.cookie
         self.was_told_to_wait = False
         response = self.browser.post(path, values | ({"code": code} if code else {}))
         self.was_told_to_wait = response.status == 503
         if code is None:  # The redirect is not followed, so drop the flash message from the cookie.
-            self.browser.cookie = before
+            self.browser.cookie = old_cookie
         match = re.fullmatch(r"/signoffs/(\w+)", response.location)
         if response.status != 303 or match is None:
             raise Unacknowledged(response)
@@ -146,7 +146,7 @@ class Signatory:
 
 
 def issue(staff: Browser, letter_id: str, code: str) -> str:
-    """Issue a carried letter and return the issue's ID. Raises `Unacknowledged`."""
+    """Issue an approved letter and return the issue's ID. Raises `Unacknowledged`."""
     path = f"/letters/{letter_id}/issue"
     response = staff.get(path)
     if response.status == 200:  # Otherwise it is already issued, and the earlier response was lost.

@@ -41,7 +41,7 @@ class SeatedUser:
 class Coalition:
     """The fixture's users and IDs.
 
-    ``vote`` is the round that is open to the *signatories*. ``letters`` are carried and countersigned, but
+    ``vote`` is the round that is open to the *signatories*. ``letters`` are approved and countersigned, but
     not issued.
     """
 
@@ -97,28 +97,28 @@ def build_coalition(
     if assurance:
         db.run(members.update_association_settings, system, choices={"assurance": assurance}, shown="")
     roles = [Role.case_manager, Role.counsel, Role.administrator]
-    staff = _seat(system, None, "staff", roles)
-    officer = _seat(system, None, "officer", [Role.officer])
-    seats = [_company(scenario.actor_for_seat(staff, now), number) for number in range(companies)]
+    staff = _create_seat(system, None, "staff", roles)
+    officer = _create_seat(system, None, "officer", [Role.officer])
+    seats = [_create_company(scenario.actor_for_seat(staff, now), number) for number in range(companies)]
     brief = brief_from_toml(examples.load_example_brief("brief.toml", now.date()).encode(), "brief.toml")
-    waiting = []
+    letter_ids = []
     for _ in range(letters):
-        round_ = _vote(staff, seats[:3], brief, now, installation, works)
+        round_ = _open_round(staff, seats[:3], brief, now, installation, works)
         for seat in seats[:3]:
             scenario.approve_round(scenario.actor_for_seat(seat, now), round_.id)
         db.run(signoffs.close_round, scenario.actor_for_seat(staff, now), round_id=round_.id)
-        shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
+        digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
         db.run(
-            signoffs.countersign_letter, scenario.actor_for_seat(officer, now), round_id=round_.id, **shown
+            signoffs.countersign_letter, scenario.actor_for_seat(officer, now), round_id=round_.id, **digests
         )
-        waiting.append(round_.letter_id)
-    vote = _vote(staff, seats, brief, now, installation, works)
+        letter_ids.append(round_.letter_id)
+    vote = _open_round(staff, seats, brief, now, installation, works)
     return Coalition(
-        _seated(staff), [_seated(signatory) for signatory in seats], vote.id, waiting, _seated(officer)
+        _to_user(staff), [_to_user(signatory) for signatory in seats], vote.id, letter_ids, _to_user(officer)
     )
 
 
-def _seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -> members.SeatView:
+def _create_seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -> members.SeatView:
     person = db.run(
         identity.create_person, act, email=f"{name}@faults.example", name=f"Person {name}", language="en"
     )
@@ -134,7 +134,7 @@ def _seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -
     )
 
 
-def _company(staff: Actor, number: int) -> members.SeatView:
+def _create_company(staff: Actor, number: int) -> members.SeatView:
     row = members.MemberRow(
         names={"en": f"Company {number}, Inc.", "ja": f"株式会社第{number}社"},
         reading="ダイ",
@@ -143,10 +143,10 @@ def _company(staff: Actor, number: int) -> members.SeatView:
         contact_email=f"legal{number}@faults.example",
     )
     member = db.run(members.create_member, staff, row=row)
-    return _seat(staff, member.id, f"signatory{number}", [Role.signatory, Role.contributor])
+    return _create_seat(staff, member.id, f"signatory{number}", [Role.signatory, Role.contributor])
 
 
-def _vote(
+def _open_round(
     staff: members.SeatView,
     seats: Sequence[members.SeatView],
     brief: Brief,
@@ -174,5 +174,5 @@ def _vote(
     )
 
 
-def _seated(seat: members.SeatView) -> SeatedUser:
+def _to_user(seat: members.SeatView) -> SeatedUser:
     return SeatedUser(seat.email, seat.person_id, seat.id)

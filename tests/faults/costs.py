@@ -39,8 +39,8 @@ class Meter:
 
     def seconds(self) -> float:
         """Return the CPU time used so far."""
-        own = os.times()
-        return own.user + own.system + own.children_user + own.children_system + self._database()
+        cpu = os.times()
+        return cpu.user + cpu.system + cpu.children_user + cpu.children_system + self._database()
 
     def _database(self) -> float:
         """Return the CPU time of PostgreSQL's processes, including those that have exited."""
@@ -64,10 +64,10 @@ class Meter:
         seconds, size, started = self.seconds(), self.bytes(), time.monotonic()
         for _ in range(times):
             act()
-        used = 1000 * (self.seconds() - seconds) / times
-        grown = (self.bytes() - size) / times
+        ms = 1000 * (self.seconds() - seconds) / times
+        added = (self.bytes() - size) / times
         elapsed = time.monotonic() - started
-        print(f"{name:40} {used:10.1f} ms {grown / 1000:10.1f} kB   ({times} in {elapsed:.0f} s)", flush=True)
+        print(f"{name:40} {ms:10.1f} ms {added / 1000:10.1f} kB   ({times} in {elapsed:.0f} s)", flush=True)
 
 
 def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:

@@ -148,7 +148,7 @@ class Browser:
             boundary = new_id()
             headers["Content-Type"] = f"multipart/form-data; boundary={boundary}"
             body = (
-                b"".join(_part(boundary, name, value) for name, value in fields.items())
+                b"".join(_encode_part(boundary, name, value) for name, value in fields.items())
                 + f"--{boundary}--\r\n".encode()
             )
         try:
@@ -175,7 +175,7 @@ class Browser:
         return self.ask(path, {"csrf_token": self._token, **fields})
 
 
-def _part(boundary: str, name: str, value: str | tuple[str, bytes]) -> bytes:
+def _encode_part(boundary: str, name: str, value: str | tuple[str, bytes]) -> bytes:
     file, data = ("", value.encode()) if isinstance(value, str) else (f'; filename="{value[0]}"', value[1])
     return (
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"{file}\r\n\r\n'.encode()

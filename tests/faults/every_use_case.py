@@ -37,11 +37,12 @@ _DISPATCHERS = {
     "portal.cli.people._run_for_person",
 }
 """Dispatchers that pick a use case from a table: API operations or account actions."""
-_LISTS = re.compile(r" UNION ALL .*| VALUES .*| IN \((?!SELECT)(?:[^()]|\([^()]*\))*\)|\d+")
+_VARYING_SQL = re.compile(r" UNION ALL .*| VALUES .*| IN \((?!SELECT)(?:[^()]|\([^()]*\))*\)|\d+")
 """The parts of a statement that vary with the number of rows."""
 
 
 def name_of(use_case: Any) -> str:
+    """Return the qualified name of a use case, unwrapping a `partial`."""
     inner = getattr(use_case, "func", use_case)
     return f"{inner.__module__}.{inner.__qualname__}"
 
@@ -56,11 +57,11 @@ def use_cases() -> set[str]:
     for path in (ROOT / "portal").rglob("*.py"):
         text, module = path.read_text("utf-8"), ".".join(path.relative_to(ROOT).with_suffix("").parts)
         if "db.run(" in text:
-            names |= set(_run_in(ast.parse(text), f"{module}.", vars(importlib.import_module(module))))
+            names |= set(_scan_runs(ast.parse(text), f"{module}.", vars(importlib.import_module(module))))
     return names
 
 
-def _run_in(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterator[str]:
+def _scan_runs(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterator[str]:
     """Yield the use cases that *scope* runs. Raises if one cannot be resolved, so that none is missed."""
     names, nodes = dict(outer), list(ast.iter_child_nodes(scope))
     inner = []
@@ -90,7 +91,7 @@ def _run_in(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterator[s
             yield from [] if prefix.removesuffix(".<locals>.") in _DISPATCHERS else resolve(node.args[0])
     for node in inner:
         within = "" if isinstance(node, ast.ClassDef) else "<locals>."
-        yield from _run_in(node, f"{prefix}{node.name}.{within}", names)
+        yield from _scan_runs(node, f"{prefix}{node.name}.{within}", names)
 
 
 @dataclass(frozen=True)
@@ -137,7 +138,7 @@ class FaultInjector:
         self._twin_in_use = threading.Lock()
 
     def run(self, use_case, act, /, *args, **kw):
-        name, do = name_of(use_case), partial(self.real, use_case, act, *args, **kw)
+        name, call = name_of(use_case), partial(self.real, use_case, act, *args, **kw)
         repeatable = not any(isinstance(argument, Iterator) for argument in (*args, *kw.values()))
         # Leave other threads alone: they belong to race tests, which synchronise on barriers.
         is_sequential = threading.current_thread() is threading.main_thread() or has_request_context()
@@ -145,31 +146,31 @@ class FaultInjector:
             not (self.is_on and name.startswith("portal.") and repeatable and is_sequential)
             or self._current_attempt()
         ):
-            return do()
+            return call()
         needs_twin = self.needs_twin and db.get_database().is_sqlite
         while True:
-            failed, result = self._attempt(Attempt(name, None), do)
+            failed, result = self._attempt(Attempt(name, None), call)
             if not failed:
                 return result
             if needs_twin:
-                self._repeat_on_twin(name, do)
+                self._repeat_on_twin(name, call)
                 needs_twin = False
 
-    def _repeat_on_twin(self, name: str, do: Callable[[], object]) -> None:
+    def _repeat_on_twin(self, name: str, call: Callable[[], object]) -> None:
         from tests.faults.routes import digests
 
         with self._twin_in_use:
             db_snapshots.copy_all(db.get_database(), self.twin)
             before = digests(self.twin)
             with suppress(PortalError):
-                while self._attempt(Attempt(name, self.twin), do)[0] not in {"COMMIT", ""}:
+                while self._attempt(Attempt(name, self.twin), call)[0] not in {"COMMIT", ""}:
                     pass
             self._require(digests(self.twin) == before, name, "rows were changed")
 
-    def _attempt(self, attempt: Attempt, do: Callable[[], object]) -> tuple[str, object]:
+    def _attempt(self, attempt: Attempt, call: Callable[[], object]) -> tuple[str, object]:
         self.attempts[threading.get_ident()] = attempt
         try:
-            result = do()
+            result = call()
         except DATABASE_ERRORS:
             if not attempt.failed:
                 raise
@@ -198,11 +199,11 @@ class FaultInjector:
         self._require(
             getattr(connection, "autocommit", 0) is not True, attempt.use_case, "ran outside a transaction"
         )
-        text = _LISTS.sub("", " ".join(statement.split()))
+        text = _VARYING_SQL.sub("", " ".join(statement.split()))
         attempt.executed[text] += 1
-        turn = min(attempt.executed[text], 3)  # Only the first three iterations of a loop.
+        occurrence = min(attempt.executed[text], 3)  # Only the first three iterations of a loop.
         kind = KINDS[isinstance(connection, psycopg.Connection)]
-        if self.ledger.is_new(attempt.use_case, kind, f"{turn}. {text}") or (
+        if self.ledger.is_new(attempt.use_case, kind, f"{occurrence}. {text}") or (
             attempt.twin and text == "COMMIT"
         ):
             attempt.failed = text
@@ -234,6 +235,7 @@ def _ledger(config: pytest.Config) -> Ledger:
 
 @pytest.fixture(scope="session", autouse=True)
 def campaign(request):
+    """Yield the `FaultInjector`, installed for the whole test run."""
     from tests.conftest import _postgres
 
     injector = FaultInjector(_ledger(request.config), _postgres(request))
@@ -244,6 +246,7 @@ def campaign(request):
 
 @pytest.fixture(autouse=True)
 def failing_first(request, campaign):
+    """Enable the injector, except for the fault tests and those marked ``undisturbed``."""
     campaign.is_on = request.path.parent.name != "faults" and not request.node.get_closest_marker(
         "undisturbed"
     )
@@ -258,7 +261,7 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
     ledger = _ledger(session.config)
     all_use_cases = use_cases()  # Tests also run helpers that are not use cases.
     failed = {
-        kind: {name: of for name, of in ledger.failed(kind).items() if name in all_use_cases}
+        kind: {name: sqls for name, sqls in ledger.failed(kind).items() if name in all_use_cases}
         for kind in KINDS
     }
     problems = [

@@ -78,9 +78,9 @@ def run_failover(
         users = SimulatedUsers(topology, app, coalition)
         with users.working(pause=0.3, between_letters=None) as work:
             users.await_everybody()
-            rejected, reading = lose_the_standby(users)
+            rejected, read_seconds = lose_the_standby(users)
             users.issue_the_rest()
-            time.sleep(0.3)  # Let a letter get under way.
+            time.sleep(0.3)  # Let staff start issuing a letter.
             with topology.cut("data") if isinstance(topology, Hosts) else nullcontext():
                 topology.kill("primary")
                 time.sleep(noticed)
@@ -92,7 +92,7 @@ def run_failover(
             topology.kill(node)
         finish_pending_jobs(app)
         return (
-            Outage(rejected, reading, downtime),
+            Outage(rejected, read_seconds, downtime),
             work,
             audit_work(app, coalition, work, count_delivered_files(topology.folder)),
         )

@@ -117,10 +117,10 @@ class FaultProxy:
     def _relay(self, connection: ssl.SSLSocket) -> None:
         """Relay data in both directions."""
         with socket.create_connection(("127.0.0.1", self.upstream_port)) as upstream:
-            back = Thread(target=_copy, args=(upstream, connection), daemon=True)
-            back.start()
+            reverse_thread = Thread(target=_copy, args=(upstream, connection), daemon=True)
+            reverse_thread.start()
             _copy(connection, upstream)
-            back.join(5)
+            reverse_thread.join(5)
 
 
 def _copy(source: socket.socket, target: socket.socket) -> None:

@@ -55,11 +55,11 @@ def _free_network() -> str:
 
 def can_create_namespaces() -> bool:
     """Return True if network namespaces can be created. In a container, even root often may not."""
-    mark = f"r{os.getpid()}-may"
+    namespace = f"r{os.getpid()}-may"
     try:
-        ip("netns", "add", mark)
-        ip("-n", mark, "link", "set", "lo", "up")
-        ip("netns", "del", mark)
+        ip("netns", "add", namespace)
+        ip("-n", namespace, "link", "set", "lo", "up")
+        ip("netns", "del", namespace)
     except (OSError, subprocess.CalledProcessError):
         return False
     return True
@@ -86,10 +86,10 @@ class Hosts(Topology):
         """Return the command prefix that starts a process in its host's namespace."""
         if name not in self.hosts:
             return ()
-        start = (find_program("ip"), "netns", "exec", f"{self.mark}-{self.hosts[name]}")
+        prefix = (find_program("ip"), "netns", "exec", f"{self.mark}-{self.hosts[name]}")
         if name == "primary" and (owner := self.owner):
-            return (*start, find_program("setpriv"), f"--reuid={owner}", "--clear-groups")
-        return start
+            return (*prefix, find_program("setpriv"), f"--reuid={owner}", "--clear-groups")
+        return prefix
 
     def __enter__(self) -> Self:
         """Create the network, then start all processes."""

@@ -73,7 +73,7 @@ def kill_at_random(
 def _expire_leases(session: Session, act: Actor, *, pid: int) -> None:
     """Skip the minutes for which the only worker's jobs and email stay leased after its death.
 
-    A code whose sender is killed again and again would otherwise expire in the queue, as it is meant to.
+    Otherwise an emailed code would expire in the queue, by design, if the worker is killed repeatedly.
     """
     session.execute(sa.update(Job).where(Job.lease_owner.contains(f":{pid}:")).values(lease_until=act.at))
     is_leased = sa.and_(Message.state == MessageState.queued, Message.attempts > 0)

@@ -101,14 +101,14 @@ def sign_offs(
 ) -> tuple[SignoffLoadResult, AcknowledgedWork, WorkloadAudit]:
     """Measure whole visits for a third of *seconds*, then repeated sign-offs for *seconds*."""
 
-    def measured(seconds: float) -> ResponseTimes:
+    def measure(seconds: float) -> ResponseTimes:
         time.sleep(min(WARM_UP_SECONDS, seconds))
         work.seconds.clear()
         started = time.monotonic()
         time.sleep(seconds)
         return ResponseTimes(time.monotonic() - started, list(work.seconds))
 
-    def waiting() -> int:
+    def count_unsent() -> int:
         return db.read(outbox.get_mail_backlog, system_actor(datetime.now(UTC))).waiting
 
     users.visits = True  # Visits first: later, each company's page would read hundreds of answers.
@@ -116,11 +116,11 @@ def sign_offs(
         wait_until(
             "every signatory’s first sign-off", lambda: len(work.signed) >= len(users.coalition.signatories)
         )
-        visits = measured(seconds / 3)
+        visits = measure(seconds / 3)
         users.visits = False
-        forms = measured(seconds)
+        forms = measure(seconds)
     result = SignoffLoadResult(
-        forms, visits, waiting(), wait_until("the mail", lambda: not waiting(), 60 + 10 * seconds)
+        forms, visits, count_unsent(), wait_until("the mail", lambda: not count_unsent(), 60 + 10 * seconds)
     )
     return (
         result,
@@ -198,13 +198,13 @@ def _open_connection(topology: Topology) -> ssl.SSLSocket:
 
 def _trickle(connections: Sequence[ssl.SSLSocket], stop: threading.Event) -> None:
     """Send an endless request on each connection, dropping those that the server closes."""
-    open_ = list(connections)
+    still_open = list(connections)
     for byte in b"GET /verify HTTP/1.1\r\nHost: localhost\r\nX-Slow: " + b"x" * 100_000:
-        for connection in list(open_):
+        for connection in list(still_open):
             try:
                 connection.send(bytes([byte]))
             except OSError:
-                open_.remove(connection)
+                still_open.remove(connection)
         if stop.wait(1):
             return
 
@@ -221,8 +221,8 @@ def main() -> int:
         print(f"Flask’s “hello” on this machine: {baseline:.0f}/s", flush=True)
         result, work, audit = sign_offs(users, options.seconds)
         print(f"{options.clients} people at once\n{result}\n{work}\n{audit}", flush=True)
-        alone, _ = verify_page(users, options.seconds / 3, slow=0, flood=0)
-        print(f"/verify: {alone}", flush=True)
+        unloaded, _ = verify_page(users, options.seconds / 3, slow=0, flood=0)
+        print(f"/verify: {unloaded}", flush=True)
         under_attack, statuses = verify_page(users, options.seconds, slow=200, flood=8)
         print(
             f"/verify with 200 slow connections and 8 guessing passwords ({dict(statuses)}): {under_attack}"

@@ -150,8 +150,8 @@ def find_response_problems(
         yield crash
     elif response.status_code >= 500:
         text = response.text.lower()
-        clear = any(phrase in text for phrase in (*NOTHING_CHANGED, *RESULT_UNKNOWN))
-        if "traceback" in text or not clear:
+        is_clear = any(phrase in text for phrase in (*NOTHING_CHANGED, *RESULT_UNKNOWN))
+        if "traceback" in text or not is_clear:
             yield f"{response.status_code} without a clear message"
     elif response.status_code >= 400:
         yield f"answered {response.status_code}, as if the request were wrong"

@@ -102,8 +102,8 @@ def estimate_needs(
     Assumes that a third of a letter's work comes in the hour before its deadline, and that one association in
     ten has its deadline in the same hour.
     """
-    at_once = max(1, associations // 10)
-    cores = at_once * cpu_seconds_per_letter(costs, use) / 3 / 3_600 / 0.5 / prices.core_speed
+    concurrent = max(1, associations // 10)
+    cores = concurrent * cpu_seconds_per_letter(costs, use) / 3 / 3_600 / 0.5 / prices.core_speed
     processes = max(3, ceil(cores) + 2) if shared else 3 * associations
     idle = (1 if shared else associations) * costs.idle_worker / prices.core_speed
     memory = processes * costs.idle_memory
@@ -140,11 +140,11 @@ def main() -> None:
             )
     options = vars(parser.parse_args())
 
-    def chosen(group: type[T]) -> T:
+    def build(group: type[T]) -> T:
         return group(**{field.name: options[field.name] for field in fields(group)})
 
     for heading, shared in (("One installation per association", False), ("Shared processes", True)):
-        print(f"{heading}:\n\n{table(chosen(Costs), chosen(Usage), chosen(Prices), shared=shared)}\n")
+        print(f"{heading}:\n\n{table(build(Costs), build(Usage), build(Prices), shared=shared)}\n")
 
 
 if __name__ == "__main__":

@@ -29,7 +29,7 @@ EMAILS = tuple(f"signer{index}@company{index}.example" for index in range(COMPAN
 SIGNERS = "\n".join(f"Studio {index} Ltd, Signer {index}, {email}" for index, email in enumerate(EMAILS))
 LETTER = "# Petition number {}\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 EMAIL_TIMEOUT = 15.0
-"""Seconds after which nobody waits for an email. A killed worker holds its email until the lease ends."""
+"""Seconds to wait for an email. A killed worker holds its email until the lease ends."""
 
 
 class Mailboxes:
@@ -41,7 +41,7 @@ class Mailboxes:
         self._seen: set[str] = set()
 
     def receive(self, data: bytes) -> None:
-        """File a message, unless it is a redelivery."""
+        """Store a message's link or code, unless it is a redelivery."""
         message = message_from_bytes(data, policy=policy.default)
         email, body = message["To"].addresses[0].addr_spec, message.get_body(("plain",))
         if email not in EMAILS or body is None or message["Message-ID"] in self._seen:
@@ -57,14 +57,14 @@ class Mailboxes:
 def use_standard_assurance() -> None:
     """Let companies sign later letters with an emailed code."""
     system = system_actor(datetime.now(UTC))
-    old = db.read(lambda session, _act: members.get_association(session), system)
+    association = db.read(lambda session, _act: members.get_association(session), system)
     db.run(
         members.set_association,
         system,
-        names=old.names,
-        code=old.code,
-        address=old.address,
-        contact=old.contact,
+        names=association.names,
+        code=association.code,
+        address=association.address,
+        contact=association.contact,
         choices={"assurance": "standard"},
     )
 
@@ -147,12 +147,12 @@ class LinkSigners(SimulatedUsers):
         officer = self.coalition.officer
         assert officer is not None
         browser = Browser(self.topology.url, self.topology.trust, cookie_for(self.app, officer))
-        status, path = f"/rounds/{round_id}", f"/rounds/{round_id}/issue"
-        page = _require_page(browser.get(status))
+        status_path, path = f"/rounds/{round_id}", f"/rounds/{round_id}/issue"
+        page = _require_page(browser.get(status_path))
         if f'action="{path}"' in page:  # Otherwise, the response to an earlier attempt was lost.
             response = browser.post(path, hidden_fields(page) | {"code": next_code(officer.email)})
             _read_redirect(response, r"/rounds/(\w+)")
-            page = _require_page(browser.get(status))
+            page = _require_page(browser.get(status_path))
         issued = re.search(r'href="/issues/(\w+)', page)
         if issued is None:  # If the request was killed while sealing, the worker finishes the letter.
             raise TimeoutError("the letter is not sealed yet")

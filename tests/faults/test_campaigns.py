@@ -144,9 +144,9 @@ class TestHealthyTopology:
             users.await_everybody()
             for name in ("web1", "web2"):
                 master = topology.processes[name]
-                before = set(list_child_pids(master.pid))
+                old_pids = set(list_child_pids(master.pid))
                 master.send_signal(signal.SIGHUP)
-                wait_until(name, lambda before=before: not before & topology.living())
+                wait_until(name, lambda old_pids=old_pids: not old_pids & topology.living())
                 users.await_everybody()
         print(work)
         assert not work.again

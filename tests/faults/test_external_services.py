@@ -113,7 +113,7 @@ class Webhook(ExternalService):
 
 
 class TimeStamp(ExternalService):
-    """A failing authority is unavailable. tests/letters/seal/test_timestamps.py covers the letter."""
+    """A failing timestamp authority is skipped. tests/letters/seal/test_timestamps.py covers sealing."""
 
     seconds = timestamps.TSA_TIMEOUT_SECONDS
 

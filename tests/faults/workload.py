@@ -56,12 +56,12 @@ class AcknowledgedWork:
     """Exceptions that ended a thread early."""
 
     def __str__(self) -> str:
-        again = ", ".join(f"{count} × {reason}" for reason, count in self.again.most_common()) or "nothing"
+        retries = ", ".join(f"{count} × {reason}" for reason, count in self.again.most_common()) or "nothing"
         longest = max(self.seconds, default=0)
         return (
             f"acknowledged: {len(self.sent)} letters sent, {len(self.issued)} issued, "
             f"{len(self.signed)} sign-offs, the slowest after "
-            f"{longest:.1f} s; {len(self.checkpoints)} checkpoints read; sent again after: {again}"
+            f"{longest:.1f} s; {len(self.checkpoints)} checkpoints read; sent again after: {retries}"
         )
 
 
@@ -80,9 +80,9 @@ class SimulatedUsers:
 
     def browser(self, who: int | None = None) -> Browser:
         """Return a browser for the signatory with this index, or for staff if it is None."""
-        seated = self.coalition.staff if who is None else self.coalition.signatories[who]
+        user = self.coalition.staff if who is None else self.coalition.signatories[who]
         address = "" if who is None else self.source_address(who)
-        return Browser(self.topology.url, self.topology.trust, cookie_for(self.app, seated), address=address)
+        return Browser(self.topology.url, self.topology.trust, cookie_for(self.app, user), address=address)
 
     @staticmethod
     def source_address(who: int) -> str:
@@ -129,8 +129,8 @@ class SimulatedUsers:
         report = [str(self.work)]
         for name in self.topology.nodes:
             lines = (self.topology.folder / f"{name}.log").read_text("utf-8").splitlines()
-            complaints = [line for line in lines if not re.search(r"(?i)\binfo\b", line)]
-            report += [f"{name}: {line[:300]}" for line in complaints[-15:]]
+            errors = [line for line in lines if not re.search(r"(?i)\binfo\b", line)]
+            report += [f"{name}: {line[:300]}" for line in errors[-15:]]
         return "\n".join(report)
 
     def issue_the_rest(self) -> None:
@@ -161,8 +161,8 @@ class SimulatedUsers:
 
         It is meant for periods when writes fail. This method waits until the first letter is sealed.
         """
-        wait_until("a letter", lambda: bool(_editions(self.app)), RETRY_TIMEOUT)
-        staff, letter = self.browser(), _editions(self.app)[0]
+        wait_until("a letter", lambda: bool(_load_pdfs(self.app)), RETRY_TIMEOUT)
+        staff, letter = self.browser(), _load_pdfs(self.app)[0]
 
         def read() -> float:
             started = time.monotonic()
@@ -193,23 +193,23 @@ class SimulatedUsers:
             self.work.broken.append(error)
 
     def _keep_signing(self, number: int, pause: float) -> None:
-        email, who, code = self.coalition.signatories[number].email, None, None
+        email, signer, code = self.coalition.signatories[number].email, None, None
         while not self._stop.is_set():
             key, started = new_id(), time.monotonic()
             while key not in self.work.signed:
-                if who is None:  # At first, and after a lost response, which may have held a new cookie.
+                if signer is None:  # At first, and after a lost response, which may have held a new cookie.
                     browser = self._retry(started, partial(self.browser, number))
-                    who = Signatory(browser, email, self.coalition.vote)
+                    signer = Signatory(browser, email, self.coalition.vote)
                     code = self._retry(started, partial(next_code, email))
-                acknowledged_id = self._try_once(started, partial(who.sign, key, code))
+                acknowledged_id = self._try_once(started, partial(signer.sign, key, code))
                 if acknowledged_id is None:
-                    who = who if who.was_told_to_wait and code is None else None
+                    signer = signer if signer.was_told_to_wait and code is None else None
                 else:
                     # The code stays valid for five minutes.
                     self.work.signed[key], code = acknowledged_id, None
             if self.visits:
                 assert browser.get(f"/signoffs/{acknowledged_id}").status == 200
-                who = None
+                signer = None
             self.work.heard[number] = time.monotonic()
             self.work.seconds.append(time.monotonic() - started)
             self._stop.wait(pause)
@@ -293,7 +293,7 @@ def finish_pending_jobs(app: Flask) -> None:
     app.extensions["rensho-worker"]().drain(datetime.now(UTC) + timedelta(minutes=5))
 
 
-def _editions(app: Flask) -> list[bytes]:
+def _load_pdfs(app: Flask) -> list[bytes]:
     digests = db.read(
         lambda session, _act: letters.list_registered_digests(session), system_actor(datetime.now(UTC))
     )
@@ -359,7 +359,7 @@ def audit_work(
         issues = rows("SELECT letter_id, id, state, reference FROM letter_issue")
         messages = rows("SELECT id, key, state, last_error FROM message")
     sent = set(work.sent.values())
-    placed = [(key, row_id) for round_id, _, key, row_id in answers if round_id in {coalition.vote, *sent}]
+    signoffs = [(key, row_id) for round_id, _, key, row_id in answers if round_id in {coalition.vote, *sent}]
     lost += [f"round {round_id}" for _letter, round_id in set(work.sent.items()) - set(rounds)]
     requested = [(round_id, member_id) for round_id, member_id, message_id in links if message_id]
     lost += [f"request {line}" for line in set(rolls) - set(requested) if line[0] in sent]
@@ -369,7 +369,7 @@ def audit_work(
         ("answer", [row[:2] for row in answers if row[0] in sent]),
     ):
         duplicated += [f"{what} {key}" for key, times in Counter(keys).items() if times > 1]
-    by_key = dict(placed)
+    by_key = dict(signoffs)
     lost += [f"sign-off {row_id}" for key, row_id in work.signed.items() if by_key.get(key) != row_id]
     lost += [
         f"message {key}: {state} ({error})"
@@ -379,9 +379,11 @@ def audit_work(
     duplicated += [
         f"message {row_id} without a row" for row_id in arrived.keys() - {row[0] for row in messages}
     ]
-    lost += [f"log entry of {row_id}" for _key, row_id in placed if not logged[row_id]]
-    lost += [f"receipt of {row_id}" for _key, row_id in placed if not receipts[row_id]]
-    duplicated += [f"sign-off {key}" for key, times in Counter(key for key, _ in placed).items() if times > 1]
+    lost += [f"log entry of {row_id}" for _key, row_id in signoffs if not logged[row_id]]
+    lost += [f"receipt of {row_id}" for _key, row_id in signoffs if not receipts[row_id]]
+    duplicated += [
+        f"sign-off {key}" for key, times in Counter(key for key, _ in signoffs).items() if times > 1
+    ]
     duplicated += [
         f"{what} of {row_id}"
         for what, counts in (("log entry", logged), ("receipt", receipts))
@@ -412,7 +414,7 @@ def _find_log_problems(
     problems = [str(problem) for problem in integrity.verify_log(session, installation.log_key).problems]
     size = log.get_log_size(session)
     for text in work.checkpoints:
-        point = verify_checkpoint(text, installation.log_key.verifier)
-        if point.size > size or log._compute_root(session, point.size) != point.root:
-            problems.append(f"the checkpoint over {point.size} entries belongs to another log")
+        checkpoint = verify_checkpoint(text, installation.log_key.verifier)
+        if checkpoint.size > size or log._compute_root(session, checkpoint.size) != checkpoint.root:
+            problems.append(f"the checkpoint over {checkpoint.size} entries belongs to another log")
     return problems

@@ -142,26 +142,28 @@ class FuzzContext:
         for number, ownership in enumerate(("other", "elsewhere")):
             member_id = self.made.things[ownership]["member_id"]
             for table, column, where in MARKED:
-                mark = f"hush{number}{table.replace('_', '')}"
-                theirs = where.replace("?", f"'{member_id}'")
+                marker = f"hush{number}{table.replace('_', '')}"
+                condition = where.replace("?", f"'{member_id}'")
                 self.database.rows(
-                    f"UPDATE {table} SET {column} = {column} || ' {mark}' WHERE {theirs} AND {column} NOT LIKE '%hush%'"
+                    f"UPDATE {table} SET {column} = {column} || ' {marker}' WHERE {condition} AND {column} NOT LIKE '%hush%'"
                 )
 
     @cached_property
     def secrets(self) -> frozenset[str]:
         """The IDs of other companies' objects and users. Member IDs are not secret."""
-        things = (self.made.things[ownership] for ownership in ("other", "elsewhere"))
-        own = set(self.made.things["own"].values()) | {UNKNOWN_ID}
-        named = {ids[name] for ids in things for name in walk.OWNED_PARAMETERS - {"member_id"} if name in ids}
-        return frozenset(value for value in named - own if len(value) == len(UNKNOWN_ID))
+        id_maps = (self.made.things[ownership] for ownership in ("other", "elsewhere"))
+        own_ids = set(self.made.things["own"].values()) | {UNKNOWN_ID}
+        other_ids = {
+            ids[name] for ids in id_maps for name in walk.OWNED_PARAMETERS - {"member_id"} if name in ids
+        }
+        return frozenset(value for value in other_ids - own_ids if len(value) == len(UNKNOWN_ID))
 
     def _people(self, members: Iterable[str]) -> set[str]:
         """Return the IDs of the users whose seats are all at these companies."""
         seats: defaultdict[str, set[str | None]] = defaultdict(set)
         for person, member in self.database.rows("SELECT person_id, member_id FROM seat"):
             seats[person].add(member)
-        return {person for person, at in seats.items() if at <= set(members)}
+        return {person for person, employers in seats.items() if employers <= set(members)}
 
     def seen_of_others(self, body: bytes) -> list[str]:
         """Return the other companies' markers and IDs that appear in *body*."""
@@ -185,8 +187,8 @@ class FuzzContext:
 
     def changed_of_others(self) -> list[str]:
         """Return the tables in which other companies' rows have changed."""
-        now = self._of_others()
-        return [name for name, digest in self.rows.items() if now[name] != digest]
+        current = self._of_others()
+        return [name for name, digest in self.rows.items() if current[name] != digest]
 
 
 MARKED: Final = (

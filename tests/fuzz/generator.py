@@ -85,7 +85,7 @@ def percent_encode(text: str, safe: str = "") -> str:
 # --- Form field mutations ---
 
 
-def _value(draft: Draft, hints: GeneratorHints, rng: Random, original: str = "") -> str:
+def _random_value(draft: Draft, hints: GeneratorHints, rng: Random, original: str = "") -> str:
     kind = rng.random()
     if kind < 0.15:
         return rng.choice(hints.ids[rng.choice(sorted(hints.ids))])
@@ -97,15 +97,15 @@ def _value(draft: Draft, hints: GeneratorHints, rng: Random, original: str = "")
 def _mutate_value(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     if not draft.fields:
         return _add_field(draft, hints, rng)
-    at = rng.randrange(len(draft.fields))
-    name, value = draft.fields[at]
+    index = rng.randrange(len(draft.fields))
+    name, value = draft.fields[index]
     if isinstance(value, Upload):
-        draft.fields[at] = (
+        draft.fields[index] = (
             name,
             Upload(_file_name(rng, value.name), values.file(rng, value.data), value.type),
         )
     else:
-        draft.fields[at] = name, _value(draft, hints, rng, value)
+        draft.fields[index] = name, _random_value(draft, hints, rng, value)
     draft.mutations.append(f"mutated {name}")
     return None
 
@@ -120,7 +120,7 @@ def _file_name(rng: Random, original: str) -> str:
     )
 
 
-def _drop_field(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+def _drop_field(draft: Draft, _hints: GeneratorHints, rng: Random) -> None:
     if draft.fields:
         name, _ = draft.fields.pop(rng.randrange(len(draft.fields)))
         draft.mutations.append(f"without {name}")
@@ -129,7 +129,7 @@ def _drop_field(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
 def _duplicate_field(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     if draft.fields:
         name, value = rng.choice(draft.fields)
-        duplicate = _value(draft, hints, rng, value) if isinstance(value, str) else value
+        duplicate = _random_value(draft, hints, rng, value) if isinstance(value, str) else value
         draft.fields.insert(rng.randrange(len(draft.fields) + 1), (name, duplicate))
         draft.mutations.append(f"{name} twice")
 
@@ -137,11 +137,11 @@ def _duplicate_field(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
 def _add_field(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     """Add a field: an omitted one, one from another page, or a random name."""
     name = rng.choice(hints.names) if hints.names and rng.random() < 0.9 else values.text(rng)[:2_000]
-    draft.fields.append((name, _value(draft, hints, rng)))
+    draft.fields.append((name, _random_value(draft, hints, rng)))
     draft.mutations.append(f"more {name[:40]!r}")
 
 
-def _add_many_fields(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+def _add_many_fields(draft: Draft, _hints: GeneratorHints, rng: Random) -> None:
     """Add many fields, in numbers around the limit."""
     name = rng.choice(draft.fields)[0] if draft.fields and rng.random() < 0.5 else "a"
     number = rng.choice((50, 990, 1_999, 2_001, 5_000))
@@ -150,58 +150,62 @@ def _add_many_fields(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
     draft.mutations.append(f"{name} {number} times")
 
 
-def _mutate_field_name(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+def _mutate_field_name(draft: Draft, _hints: GeneratorHints, rng: Random) -> None:
     """Mutate a nested field name such as ``rule.1.kind`` with extreme depth or indices."""
     if not draft.fields:
         return
-    at = rng.randrange(len(draft.fields))
-    name, value = draft.fields[at]
+    index = rng.randrange(len(draft.fields))
+    name, value = draft.fields[index]
     suffix = rng.choice(
         (".1" * 400, ".99999999999999999999", ".-1", ".", "..", "[0]", "-0", "-99999999999999999999", "_xx")
     )
-    draft.fields[at] = (name + suffix if rng.random() < 0.5 else name.replace(".1", suffix, 1)), value
+    draft.fields[index] = (name + suffix if rng.random() < 0.5 else name.replace(".1", suffix, 1)), value
     draft.mutations.append(f"{name}{suffix[:20]}")
 
 
-def _text_for_file(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
+def _swap_text_and_file(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     if draft.fields:
-        at = rng.randrange(len(draft.fields))
-        name, value = draft.fields[at]
-        other = Upload("a.csv", encode_utf8(value)) if isinstance(value, str) else _value(draft, hints, rng)
-        draft.fields[at] = name, other
+        index = rng.randrange(len(draft.fields))
+        name, value = draft.fields[index]
+        swapped = (
+            Upload("a.csv", encode_utf8(value))
+            if isinstance(value, str)
+            else _random_value(draft, hints, rng)
+        )
+        draft.fields[index] = name, swapped
         draft.mutations.append(f"{name} of another kind")
 
 
 # --- Request mutations ---
 
 
-def _query(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
+def _add_query(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     for _ in range(rng.choice((1, 1, 1, 2, 5, 500))):
         name = rng.choice(hints.queries) if rng.random() < 0.9 else values.text(rng)[:500]
-        draft.query.append((name, _value(draft, hints, rng)[:6_000]))
+        draft.query.append((name, _random_value(draft, hints, rng)[:6_000]))
     draft.mutations.append(f"query {draft.query[-1][0][:30]!r}")
 
 
-def _path(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
+def _mutate_path(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     parts = draft.path.split("/")
-    at = rng.randrange(1, len(parts))
+    index = rng.randrange(1, len(parts))
     kind = rng.randrange(5)
     if kind == 0:
-        parts[at] = values.text(rng)[:4_000]
+        parts[index] = values.text(rng)[:4_000]
     elif kind == 1:
-        parts[at] = values.mutate_text(parts[at], rng)[:4_000]
+        parts[index] = values.mutate_text(parts[index], rng)[:4_000]
     elif kind == 2:
-        parts[at] = rng.choice(hints.ids[rng.choice(sorted(hints.ids))])
+        parts[index] = rng.choice(hints.ids[rng.choice(sorted(hints.ids))])
     elif kind == 3:
-        parts.insert(at, rng.choice(("", ".", "..", "%2e%2e", "a")))
+        parts.insert(index, rng.choice(("", ".", "..", "%2e%2e", "a")))
     else:
         parts = [*parts, rng.choice(("", ".pdf", "edit", "..", ";a=b"))]
     draft.path = "/".join(parts)
     draft.keeps_who = False
-    draft.mutations.append(f"part {at} of the path")
+    draft.mutations.append(f"part {index} of the path")
 
 
-def _method(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+def _method(draft: Draft, _hints: GeneratorHints, rng: Random) -> None:
     draft.method = rng.choice(
         ("GET", "POST", "HEAD", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT", "get", "PROPFIND")
     )
@@ -242,19 +246,19 @@ HEADERS: Final[Mapping[str, Sequence[str]]] = {
 """Header values that servers pass through, as Latin-1."""
 
 
-def _header(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+def _add_header(draft: Draft, _hints: GeneratorHints, rng: Random) -> None:
     name = rng.choice(sorted(HEADERS))
     draft.headers[name] = rng.choice(HEADERS[name])
     draft.mutations.append(f"{name}: {draft.headers[name][:40]!r}")
 
 
-def _cookie(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
+def _mutate_cookie(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     """Replace the session cookie with a truncated, re-signed, mutated or invented one."""
-    mine, other = draft.cookie, rng.choice(hints.others) if hints.others else ""
+    own, other = draft.cookie, rng.choice(hints.others) if hints.others else ""
     signature = other.rpartition(".")[2]
     variants = (
-        mine[: int(rng.random() * len(mine))], f"{mine.rpartition('.')[0]}.{signature}", values.mutate_text(mine, rng)[:4_000],
-        ".eJw.x.y", "", "a" * 4_000, "{}", '"' + mine + '"',
+        own[: int(rng.random() * len(own))], f"{own.rpartition('.')[0]}.{signature}", values.mutate_text(own, rng)[:4_000],
+        ".eJw.x.y", "", "a" * 4_000, "{}", '"' + own + '"',
     )  # fmt: skip
     draft.cookie = rng.choice(variants)
     if draft.cookie == other:
@@ -278,16 +282,23 @@ BODIES: Final = (
 )
 
 
-def _body(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+def _mutate_body(draft: Draft, _hints: GeneratorHints, rng: Random) -> None:
     draft.body = rng.choice(BODIES)
     draft.mutations.append(f"body {draft.body}")
 
 
 FORM_MUTATIONS: Final[Sequence[Mutation]] = (
-    _mutate_value, _mutate_value, _mutate_value, _mutate_value, _mutate_value, _drop_field, _duplicate_field, _add_field, _add_field, _mutate_field_name, _text_for_file,
+    _mutate_value, _mutate_value, _mutate_value, _mutate_value, _mutate_value, _drop_field, _duplicate_field, _add_field, _add_field, _mutate_field_name, _swap_text_and_file,
 )  # fmt: skip
-REQUEST_MUTATIONS: Final[Sequence[Mutation]] = (_query, _query, _header, _path, _cookie, _method)
-RARE_MUTATIONS: Final[Sequence[Mutation]] = (_add_many_fields, _body)
+REQUEST_MUTATIONS: Final[Sequence[Mutation]] = (
+    _add_query,
+    _add_query,
+    _add_header,
+    _mutate_path,
+    _mutate_cookie,
+    _method,
+)
+RARE_MUTATIONS: Final[Sequence[Mutation]] = (_add_many_fields, _mutate_body)
 
 
 def mutate_request(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
@@ -299,9 +310,9 @@ def mutate_request(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
         elif draft.method == "POST" and kind < 0.82:
             rng.choice(RARE_MUTATIONS)(draft, hints, rng)
         else:
-            rng.choice(REQUEST_MUTATIONS if draft.method == "POST" else (*REQUEST_MUTATIONS, _query, _query))(
-                draft, hints, rng
-            )
+            rng.choice(
+                REQUEST_MUTATIONS if draft.method == "POST" else (*REQUEST_MUTATIONS, _add_query, _add_query)
+            )(draft, hints, rng)
 
 
 # --- Wire format ---
@@ -313,12 +324,12 @@ LONGEST_TARGET: Final = 8_190
 
 def serialize_request(draft: Draft, rng: Random) -> RawRequest:
     """Serialise a draft."""
-    kind, body = _encode_body(draft, rng)
+    content_type, body = _encode_body(draft, rng)
     query = "&".join(f"{percent_encode(name)}={percent_encode(value)}" for name, value in draft.query)
     target = percent_encode(draft.path, safe="/:@!$&'()*+,;=~") + (f"?{query}" if query else "")
     headers = {"Host": "localhost:8000", **draft.headers}
-    if kind:
-        headers["Content-Type"] = kind
+    if content_type:
+        headers["Content-Type"] = content_type
     if draft.cookie:
         cookie = encode_utf8(draft.cookie).decode("latin-1")
         headers["Cookie"] = "rensho=" + "".join(c for c in cookie if c >= " " and c != "\x7f")
@@ -374,22 +385,22 @@ def encode_multipart(fields: Fields) -> bytes:
     """Encode as ``multipart/form-data`` (RFC 7578), escaping names as browsers do (HTML §4.10.21.8)."""
     parts = []
     for name, value in fields:
-        header = f'Content-Disposition: form-data; name="{_in_quotes(name)}"'
+        header = f'Content-Disposition: form-data; name="{_escape_quoted(name)}"'
         data = encode_utf8(value) if isinstance(value, str) else value.data
         if isinstance(value, Upload):
-            header += f"; {_file_name_sent(value.name)}\r\nContent-Type: {value.type}"
+            header += f"; {_format_file_name(value.name)}\r\nContent-Type: {value.type}"
         parts.append(b"--" + BOUNDARY.encode() + b"\r\n" + encode_utf8(header) + b"\r\n\r\n" + data + b"\r\n")
     return b"".join(parts) + b"--" + BOUNDARY.encode() + b"--\r\n"
 
 
-def _file_name_sent(name: str) -> str:
+def _format_file_name(name: str) -> str:
     """Format a file name as browsers do, or by RFC 8187 to preserve control characters."""
     return (
         f"filename*=UTF-8''{percent_encode(name)}"
         if min(name, default="a") < " "
-        else f'filename="{_in_quotes(name)}"'
+        else f'filename="{_escape_quoted(name)}"'
     )
 
 
-def _in_quotes(text: str) -> str:
+def _escape_quoted(text: str) -> str:
     return text.replace('"', "%22").replace("\r", "%0D").replace("\n", "%0A")

@@ -100,15 +100,15 @@ class TracebackCollector(logging.Handler):
 def capture_errors() -> Iterator[TracebackCollector]:
     """Capture logged errors and suppress all log output."""
     errors, root = TracebackCollector(), logging.getLogger()
-    quiet = [logging.getLogger(), logging.getLogger("portal"), logging.getLogger("portal.web.responses")]
-    before = [(logger, list(logger.handlers), logger.propagate) for logger in quiet]
-    for logger in quiet:
+    loggers = [logging.getLogger(), logging.getLogger("portal"), logging.getLogger("portal.web.responses")]
+    saved = [(logger, list(logger.handlers), logger.propagate) for logger in loggers]
+    for logger in loggers:
         logger.handlers, logger.propagate = [], True
     root.addHandler(errors)
     try:
         yield errors
     finally:
-        for logger, handlers, propagate in before:
+        for logger, handlers, propagate in saved:
             logger.handlers, logger.propagate = handlers, propagate
 
 
@@ -225,7 +225,7 @@ def find_problems(
     if (
         _succeeds(case.draft.method, response)
         and _is_denied(context, case)
-        and not _is_idle(context, case, response)
+        and not _is_no_op(context, case, response)
     ):
         yield "bypass", case.endpoint, f"{response.status}, where the access matrix denies it"
     if case.persona not in STAFF_PERSONAS:
@@ -240,11 +240,11 @@ def find_problems(
 def _locate_error(error: str) -> str:
     """Return the exception type and the last portal frame of a traceback."""
     lines = error.splitlines()
-    ours = [
+    frames = [
         line.strip() for line in lines if 'File "' in line and "/portal/" in line and "/.venv/" not in line
     ]
     name = lines[-1].partition(":")[0] if lines else ""
-    return f"{name} at {ours[-1].partition('/portal/')[2]}" if ours else lines[-1][:200]
+    return f"{name} at {frames[-1].partition('/portal/')[2]}" if frames else lines[-1][:200]
 
 
 def _succeeds(method: str, response: FuzzResponse) -> bool:
@@ -252,12 +252,12 @@ def _succeeds(method: str, response: FuzzResponse) -> bool:
     if method == "OPTIONS" or response.status >= 400 or response.status == 304:
         return False
     if 300 <= response.status < 400:
-        where = urlsplit(response.header("location")).path
-        return method == "POST" and not where.startswith(DENIED_REDIRECTS)
+        target_path = urlsplit(response.header("location")).path
+        return method == "POST" and not target_path.startswith(DENIED_REDIRECTS)
     return True
 
 
-def _is_idle(context: FuzzContext, case: FuzzCase, response: FuzzResponse) -> bool:
+def _is_no_op(context: FuzzContext, case: FuzzCase, response: FuzzResponse) -> bool:
     """Return True if a POST wrote nothing and either redirected or showed a page the user may see."""
     if case.draft.method != "POST" or context.database.was_changed():
         return False
@@ -278,8 +278,8 @@ def _is_denied(context: FuzzContext, case: FuzzCase) -> bool:
     cells = row.cells[case.persona]
     if case.draft.keeps_who:
         return _denies(cells[case.whose], method, case.persona)
-    who = {case.persona, "anonymous"}
-    return all(_denies(cell, method, persona) for persona in who for cell in row.cells[persona].values())
+    personas = {case.persona, "anonymous"}
+    return all(_denies(cell, method, persona) for persona in personas for cell in row.cells[persona].values())
 
 
 def _denies(cell: str, method: str, persona: str) -> bool:
@@ -341,7 +341,7 @@ def _check_related_pages(
     """Check pages that display the stored input, since a fuzzed value may fail only there."""
     rng = Random(f"{case.number} after")
     parts = {part for part in case.draft.path.split("/") if len(part) == 32}
-    related = [each for each in context.addresses if parts & set(each[1].split("/"))] or list(
+    related = [pair for pair in context.addresses if parts & set(pair[1].split("/"))] or list(
         context.addresses
     )
     pages = rng.sample(related, min(2, len(related)))

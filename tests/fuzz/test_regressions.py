@@ -144,10 +144,10 @@ def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):
     )
     assert response.status_code == 404
     vote = scenario.open(deadline=scenario.staff.at + timedelta(days=20))
-    member, url = site.client(scenario.signatories[scenario.member_ids[0]]), f"/rounds/{vote.id}/sign"
-    fields = hidden_fields(member.get(url).text) | APPROVE
+    client, url = site.client(scenario.signatories[scenario.member_ids[0]]), f"/rounds/{vote.id}/sign"
+    fields = hidden_fields(client.get(url).text) | APPROVE
     del fields["key"]
-    assert member.post(url, data=fields).status_code == 422
+    assert client.post(url, data=fields).status_code == 422
 
 
 @pytest.mark.parametrize(

@@ -106,18 +106,18 @@ def long(rng: Random) -> str:
 
 def mutate_text(original: str, rng: Random) -> str:
     """Return *original* with one small mutation. Nearly valid input reaches deeper code."""
-    at = int(rng.random() * (len(original) + 1))
+    index = int(rng.random() * (len(original) + 1))
     kind = rng.randrange(6)
     if kind == 0:
-        return original[:at]
+        return original[:index]
     if kind == 1:
-        return original[:at] + text(rng) + original[at:]
+        return original[:index] + text(rng) + original[index:]
     if kind == 2:
         return original + original
     if kind == 3:
         return original.swapcase()
     if kind == 4:
-        return original[:at] + original[at + 1 :]
+        return original[:index] + original[index + 1 :]
     return f" {original}\u3000"
 
 
@@ -132,7 +132,7 @@ def file(rng: Random, valid: bytes) -> bytes:
     if kind <= 3:
         return corrupt_bytes(rng, valid)
     if kind == 4:
-        return rng.choice((*_SMALL, table(rng).encode("utf-8", "surrogatepass")))
+        return rng.choice((*_SMALL_FILES, table(rng).encode("utf-8", "surrogatepass")))
     if kind == 5:
         try:
             return corrupt_zip(rng, valid)
@@ -147,18 +147,18 @@ def corrupt_bytes(rng: Random, valid: bytes) -> bytes:
     """Return *valid* truncated, doubled, or with bytes flipped, inserted or zeroed."""
     data = bytearray(valid or b"x")
     kind = rng.randrange(5)
-    at = int(rng.random() * len(data))
+    index = int(rng.random() * len(data))
     if kind == 0:
-        return bytes(data[:at])
+        return bytes(data[:index])
     if kind == 1:
         for _ in range(rng.randrange(1, 9)):
             data[int(rng.random() * len(data))] ^= 1 << rng.randrange(8)
     elif kind == 2:
-        data[at:at] = rng.randbytes(9)
+        data[index:index] = rng.randbytes(9)
     elif kind == 3:
         data += valid
     else:
-        data[at : at + 40] = b"\x00" * 40
+        data[index : index + 40] = b"\x00" * 40
     return bytes(data)
 
 
@@ -167,10 +167,10 @@ def corrupt_zip(rng: Random, valid: bytes) -> bytes:
     buffer = io.BytesIO()
     with zipfile.ZipFile(io.BytesIO(valid)) as old, zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as new:
         names = old.namelist()
-        chosen, kind = rng.choice(names), rng.randrange(5)
+        target, kind = rng.choice(names), rng.randrange(5)
         for name in names:
             data = old.read(name)
-            if name == chosen:
+            if name == target:
                 if kind == 0:
                     continue
                 data = (
@@ -230,7 +230,7 @@ def _zip(*parts: tuple[str, bytes]) -> bytes:
     return buffer.getvalue()
 
 
-_SMALL: Final = (
+_SMALL_FILES: Final = (
     b"PK\x05\x06" + b"\0" * 18,
     _zip(("xl/workbook.xml", b"<workbook/>")),
     _zip(("[Content_Types].xml", b"<Types/>"), ("xl/workbook.xml", b"<workbook><sheets/></workbook>")),
