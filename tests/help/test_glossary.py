@@ -36,8 +36,8 @@ def create_administrator():
 def read_alert_text(response) -> str:
     assert response.status_code in {409, 422}, response.text
     root = page(response.text)
-    (note,) = [element for element in root.iter() if element.get("role") == "alert"]
-    return text_of(note)
+    (alert,) = [element for element in root.iter() if element.get("role") == "alert"]
+    return text_of(alert)
 
 
 def assert_no_english(text: str, *allowed: str) -> None:
@@ -97,11 +97,11 @@ def test_validation_error_page_shows_japanese_field_label(app, monkeypatch):
     scenario = make_works_scenario()
     client = japanese_client(app, scenario.asked)
 
-    def refuse(*_args, **_kw):
+    def reject(*_args, **_kw):
         raise ValidationError([FieldError("reason", msg("Please fill this in."))])
 
-    monkeypatch.setattr("portal.campaigns.service.answer_invitation", refuse)
-    home = f"/campaigns/{scenario.campaign_id}"
-    text = read_alert_text(submit(client, f"{home}/answer", on=home, answer="join"))
+    monkeypatch.setattr("portal.campaigns.service.answer_invitation", reject)
+    url = f"/campaigns/{scenario.campaign_id}"
+    text = read_alert_text(submit(client, f"{url}/answer", on=url, answer="join"))
     assert "理由" in text
     assert "reason" not in text

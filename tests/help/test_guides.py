@@ -96,12 +96,12 @@ def test_guide_is_a_valid_tagged_a4_pdf_within_size_limits(guide, language):
     path = guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language)
     assert path.stat().st_size <= 1_500_000
     info = subprocess.run(["pdfinfo", path], capture_output=True, text=True, check=True).stdout
-    facts = dict(line.split(":", 1) for line in info.splitlines() if ":" in line)
-    assert 6 <= int(facts["Pages"]) <= 12
-    assert facts["Tagged"].strip() == "yes"
-    assert "A4" in facts["Page size"]
-    checked = subprocess.run(["qpdf", "--check", path], capture_output=True, text=True, check=False)
-    assert checked.returncode == 0, checked.stdout + checked.stderr
+    metadata = dict(line.split(":", 1) for line in info.splitlines() if ":" in line)
+    assert 6 <= int(metadata["Pages"]) <= 12
+    assert metadata["Tagged"].strip() == "yes"
+    assert "A4" in metadata["Page size"]
+    qpdf_run = subprocess.run(["qpdf", "--check", path], capture_output=True, text=True, check=False)
+    assert qpdf_run.returncode == 0, qpdf_run.stdout + qpdf_run.stderr
 
 
 @pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
@@ -130,16 +130,16 @@ def test_guide_screenshot_lookup_prefers_readers_language_and_applies_crop(tmp_p
         (tmp_path / name).write_bytes(png(10 * number, 10))
         assert guide_builder.load_screenshot("board", "ja", tmp_path).picture.width == 10 * number
     assert guide_builder.load_screenshot("board", "en", tmp_path).picture.width == 10
-    part = guide_builder.load_screenshot("board#1-6", "ja", tmp_path)
-    assert part.part == (0.1, 0.6)
+    cropped = guide_builder.load_screenshot("board#1-6", "ja", tmp_path)
+    assert cropped.part == (0.1, 0.6)
     assert guide_builder.load_screenshot("board#0-900", "ja", tmp_path).part == (0.0, 1.0)
-    assert part.width == WIDTH
+    assert cropped.width == WIDTH
 
 
 def test_guide_build_fails_on_unsupported_markdown(monkeypatch, capsys):
-    def refuse(*_args):
+    def fail(*_args):
         raise markdown.MarkdownError("line 3: nothing shows “fence”")
 
-    monkeypatch.setattr(markdown, "load_help_text", refuse)
+    monkeypatch.setattr(markdown, "load_help_text", fail)
     assert guide_builder.main() == 1
     assert "line 3" in capsys.readouterr().err

@@ -74,14 +74,14 @@ def test_unknown_glossary_term_raises_key_error():
 
 
 def test_glossary_terms_used_in_templates_exist():
-    named = set()
+    used_ids = set()
     for path in (ROOT / "templates").rglob("*.html"):
         source = path.read_text("utf-8")
-        named |= set(re.findall(r'ui\.glossary_link\("([^"]+)"', source))
+        used_ids |= set(re.findall(r'ui\.glossary_link\("([^"]+)"', source))
         for group in re.findall(r"ui\.glossary_links\(\[([^\]]*)\]", source):
-            named |= set(re.findall(r'"([^"]+)"', group))
-    assert {"mandate", "reservation", "countersignature", "digest", "submission", "seal", "log"} <= named
-    assert named <= {entry.id for entry in glossary.load_glossary("en")}
+            used_ids |= set(re.findall(r'"([^"]+)"', group))
+    assert {"mandate", "reservation", "countersignature", "digest", "submission", "seal", "log"} <= used_ids
+    assert used_ids <= {entry.id for entry in glossary.load_glossary("en")}
 
 
 # --- Help texts ---
@@ -122,13 +122,13 @@ def test_interface_labels_quoted_in_help_exist_in_catalogue(name, language, quot
     """Renaming a button would otherwise make the guide wrong."""
     with (ROOT / "portal/translations/ja/LC_MESSAGES/messages.po").open("rb") as file:
         catalogue = read_po(file)
-    on_pages = set()
+    ui_texts = set()
     for message in catalogue:
         text = message.id if language == "en" else message.string
-        on_pages |= set(text if isinstance(text, tuple) else (text,))
+        ui_texts |= set(text if isinstance(text, tuple) else (text,))
     source = (markdown.HELP_TEXTS_DIR / f"{name}.{language}.md").read_text("utf-8")
     labels = {label.rstrip(".,") for label in re.findall(quoted, source)}
-    assert labels - on_pages == set()
+    assert labels - ui_texts == set()
 
 
 def test_markdown_line_break_becomes_space_in_english_but_not_japanese():
@@ -192,9 +192,9 @@ def test_help_and_glossary_pages_are_public(app, language):
     assert {section.id for section in markdown.load_help_text("help", language).sections} <= ids
     assert "shortcuts" in ids
     assert f"guides/member.{language}.pdf" in response.text
-    words = page(client.get("/help/words", headers=headers).text)
+    glossary_page = page(client.get("/help/words", headers=headers).text)
     assert {entry.id for entry in glossary.load_glossary(language)} <= {
-        element.get("id") for element in words.iter()
+        element.get("id") for element in glossary_page.iter()
     }
 
 

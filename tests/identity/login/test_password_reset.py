@@ -256,7 +256,7 @@ def test_altered_reset_token_is_rejected(app, browser, altered):
     )
     path = "/reset/" + altered.replace("{t}", token).replace("{T}", token.swapcase()).replace("{h}", stored)
     if altered == "{t}?":
-        assert EMAIL in browser.get(path)  # that is the link itself
+        assert EMAIL in browser.get(path)  # An empty query leaves the link valid.
         return
     response = browser.client.get(path)
     assert response.status_code in {400, 404, 308, 414}, response.status_code
@@ -309,7 +309,7 @@ def test_disabling_account_voids_reset_link_and_blocks_new_ones(app, browser, us
     browser.get(link, 404)
     assert browser.post("/reset", email=EMAIL) == "/reset/sent"
     run_reset_jobs()
-    assert len(list_identity_mails("reset")) == 1  # the one from before
+    assert len(list_identity_mails("reset")) == 1  # Sent before the account was disabled.
     db.run(identity.enable_account, make_system_actor(), person_id=user.id)
     browser.get(link, 404)  # Re-enabling the account does not restore the link.
     assert not can_sign_in(app, NEW_PASSWORD)
@@ -376,11 +376,11 @@ def strip_random_values(text: str) -> str:
 @hostile
 @pytest.mark.asvs("6.3.8")
 def test_reset_response_is_identical_for_known_and_unknown_accounts(app, user):
-    change_to = {"off@mizuki.example": {"disabled_at": datetime.now(UTC)}}
+    changes = {"off@mizuki.example": {"disabled_at": datetime.now(UTC)}}
     for email in ("off@mizuki.example", "oidc@mizuki.example"):
         account = make_account(email, password=None if email.startswith("oidc") else PASSWORD)
-        if email in change_to:
-            update_row(Person, account.id, **change_to[email])
+        if email in changes:
+            update_row(Person, account.id, **changes[email])
     responses = set()
     for email in (EMAIL, "bob@mizuki.example", "off@mizuki.example", "oidc@mizuki.example"):
         visitor = Browser(app)
@@ -605,11 +605,11 @@ def test_guessing_reset_tokens_is_rate_limited_per_ip(app, browser):
 
 @hostile
 def test_staff_pages_do_not_show_reset_link(app, browser, user):
-    boss = make_account("boss@alliance.example", "Boss")
+    admin = make_account("boss@alliance.example", "Boss")
     db.run(
         members.add_seat,
         make_system_actor(),
-        person_id=boss.id,
+        person_id=admin.id,
         member_id=None,
         roles=[Role.administrator, Role.case_manager],
     )

@@ -62,7 +62,7 @@ def measure(app, cases: dict[str, str], path: str, fields: Callable[[str], dict[
                 path, data={"csrf_token": token, **fields(email)}, environ_base={"REMOTE_ADDR": ip_address}
             )
             elapsed = time.perf_counter() - start
-            if number >= 2:  # the first ones warm up
+            if number >= 2:  # The first two attempts are a warm-up.
                 seconds[case].append(elapsed)
             headers = {k: v for k, v in response.headers if k not in {"X-Request-Id", "Set-Cookie"}}
             headers.pop("Content-Length", None)  # Depends on the address; the body is compared instead.
@@ -79,8 +79,8 @@ def measure(app, cases: dict[str, str], path: str, fields: Callable[[str], dict[
 def report_spread(title: str, medians: dict[str, float]) -> float:
     """Print the medians in milliseconds and return the largest difference in seconds."""
     spread = max(medians.values()) - min(medians.values())
-    each = ", ".join(f"{case} {1000 * median:.1f}" for case, median in medians.items())
-    print(f"\n{title}, median of {ATTEMPTS}: {each} ms; they differ by {1000 * spread:.1f} ms")
+    summary = ", ".join(f"{case} {1000 * median:.1f}" for case, median in medians.items())
+    print(f"\n{title}, median of {ATTEMPTS}: {summary} ms; they differ by {1000 * spread:.1f} ms")
     return spread
 
 

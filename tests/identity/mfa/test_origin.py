@@ -19,7 +19,9 @@ from portal.identity.mfa import passkeys
         ("https://Straße.example:8443", "xn--strae-oqa.example", "https://xn--strae-oqa.example:8443"),
     ],
 )
-def test_base_url_is_normalized(base_url: str, host: str, origin: str, tmp_path: Path) -> None:
+def test_host_and_passkey_origin_are_normalized(
+    base_url: str, host: str, origin: str, tmp_path: Path
+) -> None:
     party = passkeys.build_relying_party(base_url, "Rensho")
     assert (party.id, party.origin) == (host, origin)
     assert host in replace(from_environment({"RENSHO_DATA": str(tmp_path)}), base_url=base_url).hosts

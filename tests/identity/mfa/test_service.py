@@ -61,6 +61,7 @@ def person(database):
 
 
 def at(later: float = 0) -> datetime:
+    """Return the time *later* seconds after `AT`."""
     return AT + timedelta(seconds=later)
 
 
@@ -85,6 +86,7 @@ def enrol_app(person) -> str:
 
 
 def code(later: float = 0, secret: str = SECRET) -> str:
+    """Return the TOTP code that is valid *later* seconds after `AT`."""
     return totp.generate_code(secret, totp.get_time_step(at(later)))
 
 
@@ -113,7 +115,7 @@ def list_log_kinds(database) -> list[str]:
         return list(connection.execute(sa.select(LogEntry.kind).order_by(LogEntry.position)).scalars())
 
 
-# --- the two steps ------------------------------------------------------------------------------------
+# --- two-step sign-in ---------------------------------------------------------------------------------
 
 
 @pytest.mark.asvs("6.3.3", "6.3.4")
@@ -192,10 +194,10 @@ def test_used_totp_code_and_earlier_codes_are_rejected(person):
         ).kind
         is FactorKind.totp
     )
-    for again in (code(), code(-30)):
+    for stale_code in (code(), code(-30)):
         with pytest.raises(ValidationError):
             verification.verify_second_factor(
-                anonymous(), identity.SubmittedCredentials(code=again), purpose=purpose
+                anonymous(), identity.SubmittedCredentials(code=stale_code), purpose=purpose
             )
     verification.verify_second_factor(
         anonymous(30), identity.SubmittedCredentials(code=code(30)), purpose=purpose
@@ -204,18 +206,18 @@ def test_used_totp_code_and_earlier_codes_are_rejected(person):
 
 def test_totp_code_is_valid_for_its_30_second_step_plus_allowed_drift():
     step = totp.get_time_step(AT)
-    for off in range(-3, 4):
-        text = totp.generate_code(SECRET, step + off)
-        assert (totp.verify_totp_code(SECRET, text, AT, 0) is not None) == (abs(off) <= totp.DRIFT)
+    for offset in range(-3, 4):
+        text = totp.generate_code(SECRET, step + offset)
+        assert (totp.verify_totp_code(SECRET, text, AT, 0) is not None) == (abs(offset) <= totp.DRIFT)
     assert totp.STEP == 30
 
 
 def test_totp_matches_rfc_6238_vectors_and_accepts_full_width_digits():
-    secret = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ"  # appendix B, the last six of its eight digits
+    secret = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ"  # Appendix B; the codes are the last six of its eight digits.
     for seconds, expected in ((59, "287082"), (1111111109, "081804"), (20000000000, "353130")):
         assert totp.generate_code(secret, seconds // 30) == expected
-    spaced = totp.generate_code(secret, totp.get_time_step(AT))
-    wide = "".join(chr(ord(digit) + 0xFEE0) for digit in spaced)
+    digits = totp.generate_code(secret, totp.get_time_step(AT))
+    wide = "".join(chr(ord(digit) + 0xFEE0) for digit in digits)
     assert totp.verify_totp_code(secret, f" {wide[:3]} {wide[3:]}", AT, 0) == totp.get_time_step(AT)
 
 
@@ -250,12 +252,12 @@ def test_recovery_code_works_once_notifies_user_and_allows_factor_change(person,
     assert list_factor_mails(database) == ["code_used"]
     assert db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), anonymous()).recovery_left == 9
     # For five minutes it allows replacing the lost factor, and nothing else.
-    about = mfa.get_factor_change_binding(person.id)
-    arguments = {"token": grant.token, "permission": Permission.factor_change, "about": about}
+    binding = mfa.get_factor_change_binding(person.id)
+    arguments = {"token": grant.token, "permission": Permission.factor_change, "about": binding}
     assert db.read(identity.get_current_proof, anonymous(60), **arguments) is not None
     assert db.read(identity.get_current_proof, anonymous(301), **arguments) is None
-    other = {**arguments, "permission": Permission.signoff_place}
-    assert db.read(identity.get_current_proof, anonymous(60), **other) is None
+    signoff_args = {**arguments, "permission": Permission.signoff_place}
+    assert db.read(identity.get_current_proof, anonymous(60), **signoff_args) is None
     step = identity.sign_in(anonymous(60), email=EMAIL, password=PASSWORD)
     with pytest.raises(ValidationError):
         identity.complete_second_step(
@@ -340,12 +342,12 @@ def _other_origin(device: SoftwareAuthenticator) -> str:
     return device.sign(sign_in_options())
 
 
-def _unverified(device: SoftwareAuthenticator) -> str:
+def _user_not_verified(device: SoftwareAuthenticator) -> str:
     device.flags = PRESENT
     return device.sign(sign_in_options())
 
 
-def _absent(device: SoftwareAuthenticator) -> str:
+def _user_not_present(device: SoftwareAuthenticator) -> str:
     device.flags = 0x04
     return device.sign(sign_in_options())
 
@@ -377,8 +379,8 @@ def _step_up_challenge(device: SoftwareAuthenticator) -> str:
 INVALID_RESPONSES = {
     "another site": _other_site,
     "another origin": _other_origin,
-    "user not verified": _unverified,
-    "user not present": _absent,
+    "user not verified": _user_not_verified,
+    "user not present": _user_not_present,
     "replayed": _replayed,
     "step-up challenge": _step_up_challenge,
     "expired": lambda device: device.sign(sign_in_options(-301)),
@@ -510,20 +512,20 @@ def test_passkey_step_up_is_bound_to_one_permission_and_object(person):
     )
     assert proof.covers(Permission.signoff_place, "sha256:a")
     assert proof.factors[0].kind is FactorKind.passkey
-    for permission, about in (
+    for permission, binding in (
         (Permission.signoff_place, "sha256:b"),
         (Permission.signoff_withdraw, "sha256:a"),
     ):
         answer = sign_step_up_challenge(device, grant, Permission.signoff_place, "sha256:a")
         with pytest.raises(ValidationError):
-            step_up.perform_step_up(grant.token, permission, about, answer, anonymous())
+            step_up.perform_step_up(grant.token, permission, binding, answer, anonymous())
 
 
 def test_passkey_step_up_is_rejected_for_other_session_other_user_or_when_late(person):
-    device, mine, other = enrol_passkey(person), start_session(person), start_session(person)
-    answer = sign_step_up_challenge(device, mine, Permission.signoff_place, "x")
+    device, grant, other_grant = enrol_passkey(person), start_session(person), start_session(person)
+    answer = sign_step_up_challenge(device, grant, Permission.signoff_place, "x")
     with pytest.raises(ValidationError):
-        step_up.perform_step_up(other.token, Permission.signoff_place, "x", answer, anonymous())
+        step_up.perform_step_up(other_grant.token, Permission.signoff_place, "x", answer, anonymous())
     other_person = db.run(
         identity.create_person,
         system_actor(AT),
@@ -532,13 +534,13 @@ def test_passkey_step_up_is_rejected_for_other_session_other_user_or_when_late(p
         language="en",
         password=PASSWORD,
     )
-    theirs = enrol_passkey(other_person)
-    answer = sign_step_up_challenge(theirs, mine, Permission.signoff_place, "x")
+    other_device = enrol_passkey(other_person)
+    answer = sign_step_up_challenge(other_device, grant, Permission.signoff_place, "x")
     with pytest.raises(ValidationError):
-        step_up.perform_step_up(mine.token, Permission.signoff_place, "x", answer, anonymous())
-    answer = sign_step_up_challenge(device, mine, Permission.signoff_place, "x")
+        step_up.perform_step_up(grant.token, Permission.signoff_place, "x", answer, anonymous())
+    answer = sign_step_up_challenge(device, grant, Permission.signoff_place, "x")
     with pytest.raises(ValidationError):
-        step_up.perform_step_up(mine.token, Permission.signoff_place, "x", answer, anonymous(301))
+        step_up.perform_step_up(grant.token, Permission.signoff_place, "x", answer, anonymous(301))
 
 
 def test_password_step_up_of_enrolled_user_requires_two_factor_session(person):
@@ -585,7 +587,7 @@ def test_upgrading_session_with_second_factor_rotates_token(person):
     assert db.read(lambda s, _a: identity.load_session(s, strong.token, at(1)), anonymous(1)).is_strong
 
 
-# --- changes ------------------------------------------------------------------------------------------
+# --- factor changes -----------------------------------------------------------------------------------
 
 
 @pytest.mark.asvs("7.4.3")
@@ -655,14 +657,14 @@ def test_another_users_passkey_cannot_be_renamed_or_removed(person):
         password=PASSWORD,
     )
     enrol_passkey(other)
-    theirs = db.read(lambda s, _a: mfa.enrolled_factors(s, other.id), anonymous()).passkeys[0].id
+    passkey_id = db.read(lambda s, _a: mfa.enrolled_factors(s, other.id), anonymous()).passkeys[0].id
     with pytest.raises(NotFound):
-        db.run(identity.rename_passkey, factor_change_actor(person), passkey_id=theirs, name="mine")
+        db.run(identity.rename_passkey, factor_change_actor(person), passkey_id=passkey_id, name="mine")
     with pytest.raises(NotFound):
         db.run(
             identity.remove_passkey,
             factor_change_actor(person),
-            passkey_id=theirs,
+            passkey_id=passkey_id,
             needed=False,
             session_id=start_session(person).session_id,
         )

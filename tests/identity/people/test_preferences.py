@@ -108,7 +108,7 @@ def test_account_language_replaces_anonymous_choice_after_sign_in(browser):
     assert page_language(browser.get("/verify")) == "en"
     assert page_language(browser.get("/sign-in")) == "en"
     browser.sign_in(EMAIL, PASSWORD)
-    assert page_language(browser.get("/account")) == "ja"  # as it is stored with the person
+    assert page_language(browser.get("/account")) == "ja"  # The account's saved language.
     browser.post("/sign-out", page="/account")
     assert page_language(browser.get("/sign-in")) == "ja"  # The same user is still at the browser.
 
@@ -117,9 +117,9 @@ def test_language_chosen_while_signed_in_is_saved_to_account(signed_in, person):
     assert signed_in.post("/language", language="en", page="/account", next="/account") == "/account"
     assert page_language(signed_in.get("/account")) == "en"
     assert load_person(person).language == "en"
-    other = Browser(signed_in.client.application)
-    other.sign_in(EMAIL, PASSWORD)  # another browser, of the same person
-    assert page_language(other.get("/account")) == "en"
+    other_browser = Browser(signed_in.client.application)
+    other_browser.sign_in(EMAIL, PASSWORD)
+    assert page_language(other_browser.get("/account")) == "en"
     signed_in.post("/language", language="xx", page="/account", next="/account")
     assert load_person(person).language == "en"
 

@@ -18,6 +18,7 @@ def server() -> Iterator[MockProvider]:
 
 @pytest.fixture
 def setup() -> identity.SsoConfig:
+    """The portal's single sign-on configuration."""
     return identity.SsoConfig("http://localhost:8000", "k" * 40, REACH)
 
 

@@ -181,8 +181,8 @@ class _Handler(BaseHTTPRequestHandler):
             self._send(path, faults.jwks({"keys": [to_public_jwk(get_test_key())]}))
         elif path == "/userinfo":
             assert self.headers["Authorization"] == "Bearer at-1"
-            about = {"sub": SUBJECT, "email": "mina@mizuki.example", "email_verified": True}
-            self._send(path, faults.userinfo(about))
+            userinfo = {"sub": SUBJECT, "email": "mina@mizuki.example", "email_verified": True}
+            self._send(path, faults.userinfo(userinfo))
 
     def do_POST(self) -> None:
         form = {

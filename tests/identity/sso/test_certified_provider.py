@@ -88,17 +88,17 @@ class ProviderClient:
     def sign_in(self, address: str, who: str, until: str) -> str:
         """Sign in and return the callback URL to which the provider redirects."""
         for _ in range(12):
-            to, text = self.request(address)
+            location, text = self.request(address)
             form = re.search(r'<form[^>]*action="([^"]+)"', text)
             if form is not None:
                 prompt = re.search(r'name="prompt" value="(\w+)"', text)
                 credentials = {"login": who, "password": "x"} if prompt and prompt[1] == "login" else {}
-                to, _text = self.request(
+                location, _text = self.request(
                     urljoin(address, unescape(form[1])), prompt=prompt[1] if prompt else "", **credentials
                 )
-            if to.startswith(until):
-                return to
-            address = to
+            if location.startswith(until):
+                return location
+            address = location
         raise AssertionError(f"stuck at {address}")
 
 

@@ -333,10 +333,11 @@ def assert_rejected(world: SsoWorld, reason: str, call: Any) -> OidcError:
 
 
 def cases(table: dict[str, tuple[str, ProviderFaults]]):
+    """Parametrize a test with ``case``, over the keys of *table*."""
     return pytest.mark.parametrize("case", table)
 
 
-# --- valid providers------------------------------------------------------------------------------
+# --- valid providers -----------------------------------------------------------------------------
 
 
 @pytest.mark.asvs("V10.5.2")
@@ -497,10 +498,10 @@ def test_expired_sso_state_is_rejected(world: SsoWorld) -> None:
 def test_sso_state_from_another_provider_is_rejected(world: SsoWorld) -> None:
     """Mix-up attack: a sign-in started at one provider ends at the callback URL of another."""
     with run_mock_provider() as evil:
-        other = world.add_provider(world.other, evil.issuer, domains=["hoshi.example"])
+        other_id = world.add_provider(world.other, evil.issuer, domains=["hoshi.example"])
         world.before = count_sign_in_rows()
         response = world.server.authorize(world.begin())
-        assert_rejected(world, "state", lambda: world.back(response, provider=other))
+        assert_rejected(world, "state", lambda: world.back(response, provider=other_id))
         assert TOKEN_PATH not in evil.requested_paths  # It would have received the code.
 
 
@@ -509,11 +510,11 @@ def test_sso_state_from_another_provider_is_rejected(world: SsoWorld) -> None:
 def test_stolen_authorization_code_is_rejected_by_pkce_and_nonce(world: SsoWorld) -> None:
     """The attacker injects the code into their own sign-in. The nonce stops it if the provider skips PKCE."""
     stolen = world.server.authorize(world.begin(browser="v" * 43))["code"]
-    mine = world.server.authorize(world.begin())
-    assert_rejected(world, "token-refused", lambda: world.back({**mine, "code": stolen}))
+    callback = world.server.authorize(world.begin())
+    assert_rejected(world, "token-refused", lambda: world.back({**callback, "code": stolen}))
     world.server.faults = ProviderFaults(skips_pkce=True)
-    mine = world.server.authorize(world.begin())
-    assert_rejected(world, "nonce", lambda: world.back({**mine, "code": stolen}))
+    callback = world.server.authorize(world.begin())
+    assert_rejected(world, "nonce", lambda: world.back({**callback, "code": stolen}))
 
 
 @pytest.mark.asvs("V10.1.2")
@@ -856,9 +857,9 @@ def test_accepting_invitation_by_sso_creates_linked_account_once(world: SsoWorld
     assert load_session(result.entered.token).email == INVITED
     world.before = after
     assert_rejected(world, "invitation", lambda: world.sign_in(invitation=token_hash))
-    again = world.sign_in().entered
-    assert again is not None
-    assert again.person_id == result.entered.person_id
+    next_grant = world.sign_in().entered
+    assert next_grant is not None
+    assert next_grant.person_id == result.entered.person_id
 
 
 def test_sso_invitation_accepts_email_address_from_userinfo(world: SsoWorld) -> None:
@@ -944,14 +945,14 @@ def test_sso_rejects_invitation_revoked_during_sign_in(world: SsoWorld) -> None:
 
 
 def test_hostile_cases_cover_every_oidc_rejection_reason() -> None:
-    tables = [
+    all_cases = [
         *INVALID_TOKENS.values(),
         *FAULTY_PROVIDERS.values(),
         *INVALID_CALLBACKS.values(),
         *INVALID_EMAILS.values(),
     ]
-    assert len(tables) >= 40
-    covered = {reason for reason, _ in tables} | {
+    assert len(all_cases) >= 40
+    covered = {reason for reason, _ in all_cases} | {
         "unknown", "known-address", "other-person", "other-provider", "no-seat", "person-disabled", "provider-disabled",
         "invitation", "signed-in-as-other", "userinfo-sub",
         "hosted-domain", "no-reauthentication",  # In test_presets.py.

@@ -36,6 +36,7 @@ def use_vendor(monkeypatch):
 
 
 def accept(world: SsoWorld, vendor: Vendor):
+    """Invite the vendor's user and accept the invitation through single sign-on."""
     return world.sign_in(invitation=world.invite(vendor.email))
 
 
@@ -81,7 +82,7 @@ def test_vendor_preset_handles_invitation_sign_in_linking_and_reauthentication(
         (Google, {"hd": "hoshi.example"}, "hosted-domain"),
     ],
 )
-def test_rejected_invitation_creates_nothing(sqlite_world, use_vendor, kind, claims, reason) -> None:
+def test_invitation_with_bad_claims_creates_nothing(sqlite_world, use_vendor, kind, claims, reason) -> None:
     vendor = use_vendor(sqlite_world, kind)
     vendor.overrides = claims
     assert_rejected(reason, accept, sqlite_world, vendor)
