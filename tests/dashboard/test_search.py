@@ -335,10 +335,15 @@ def test_spelling_suggestions_include_only_visible_names(data):
 
 @pytest.mark.both_databases
 @pytest.mark.integration
-@pytest.mark.parametrize("query", ["%", "_", "100%", "カ%リア", "カ_リア", "カ__リア", "\\", "'"])
+@pytest.mark.parametrize("query", ["100%", "カ%リア", "カ_リア", "カ__リア", "カ\\リア", "カ'リア"])
 @pytest.mark.asvs("1.2.4")
 def test_sql_wildcards_in_search_text_match_nothing(data, query):
-    assert count_hits(data.staff, query) == {} or search.check_search_text(query)
+    assert count_hits(data.staff, query) == {}
+
+
+@pytest.mark.parametrize("query", ["%", "_", "\\", "'"])
+def test_search_text_of_only_sql_symbols_is_rejected(query):
+    assert search.check_search_text(query).render("en") == "Include at least one letter or number."
 
 
 @pytest.mark.parametrize(

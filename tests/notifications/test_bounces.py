@@ -213,8 +213,9 @@ def test_malformed_bounce_does_not_mark_unrelated_message(database, inbox, data)
 def test_bounce_processing_enforces_size_limits_and_system_actor(database, inbox):
     nested = b"".join(b"Content-Type: multipart/report; boundary=%d\n\n--%d\n" % (n, n) for n in range(3_000))
     assert dsn.parse_bounces(nested) == ()
-    many = make_report().replace(b"Original-Recipient", b"Action: failed\n\nOriginal-Recipient", 1)
-    assert len(dsn.parse_bounces(many)) <= dsn.MAX_RECIPIENTS + 1
+    blocks = b"".join(b"Final-Recipient: rfc822; u%d@a.example\nAction: failed\n\n" % n for n in range(300))
+    many = make_report().replace(b"Original-Recipient", blocks + b"Original-Recipient", 1)
+    assert sum(len(bounce.recipients) for bounce in dsn.parse_bounces(many)) == dsn.MAX_RECIPIENTS
     mailbox = b"From a\n\n" * 20_000
     assert sum(1 for _ in dsn.split_mailbox(mailbox)) <= dsn.MAX_MESSAGES
     with pytest.raises(PortalError):
@@ -258,7 +259,7 @@ def test_bounces_command_marks_message_as_bounced(database, tmp_path, monkeypatc
         args=["portal", "bounces", "-"], input=io.BytesIO(make_report(f"<{row.id}@a.example>"))
     )
     assert result.exit_code == 0, result.output
-    assert "1" in result.output
+    assert "newly recorded: 1," in result.output
     assert list_message_rows()[0].state is MessageState.bounced
 
 

@@ -341,6 +341,7 @@ plain = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="|\x
             year=st.none() | st.integers(1800, 2100),
             identifiers=st.lists(plain, max_size=3).map(tuple),
             creators=st.lists(plain, max_size=3).map(tuple),
+            in_published_list=st.booleans(),
         ),
         max_size=6,
     )

@@ -359,7 +359,7 @@ def test_unknown_invitation_answer_is_rejected(app, staff_client, tmp_path):
     path = invite_on_page(staff_client, tmp_path, make_member())
     browser = Browser(app)
     before = _snapshot()
-    for answer in ("", "ACCEPT", "revoke", "accept\0"[:6] + "x"):
+    for answer in ("", "ACCEPT", "revoke", "acceptx"):
         browser.post(path, 422, answer=answer, name="x", password=PASSWORD)
     assert _snapshot() == before
 

@@ -27,13 +27,6 @@ from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, DEADLINE, DUE, LATER, make_submission
 
 
-def missing(scenario):
-    """Return the messages that describe what the quorum still lacks."""
-    return db.read(
-        lambda session, act: signoffs.get_verdict(session, scenario.round.id, act.at), scenario.staff
-    ).missing
-
-
 def test_round_is_opened_signed_closed_countersigned_and_frozen(scenario):
     scenario.open("2/3", officers_needed=2)
     assert scenario.round.state is RoundState.open

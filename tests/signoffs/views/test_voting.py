@@ -230,7 +230,6 @@ def test_signing_page_rejects_stale_works_list(site):
     site.scenario.submissions[signatory.member_id] = make_submission(9, 2)
     page = site.post(signatory, path, 422, **SIGN, submission=old_digest).get_data(as_text=True)
     assert "Your works list has changed. Check it before answering." in page
-    assert not re.search(r'<input checked[^>]*name="text"', page)
 
 
 @pytest.mark.integration

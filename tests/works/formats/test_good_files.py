@@ -137,16 +137,17 @@ def test_cp1252_file_with_french_heading_is_decoded():
 
 
 @pytest.mark.parametrize(
-    ("data", "how"),
+    ("data", "how", "title"),
     [
-        ("题名,Title\n1,달빛\n2,별\n".encode("gb18030"), ReadOptions("gb18030")),
-        (TABLE.encode("cp932"), ReadOptions("cp932", ",")),
-        (TABLE.encode(), ReadOptions("", ",")),
+        ("题名,Title\n1,달빛\n2,별\n".encode("gb18030"), ReadOptions("gb18030"), "달빛"),
+        (TABLE.encode("cp932"), ReadOptions("cp932", ","), "霧の灯台守"),
+        (TABLE.encode(), ReadOptions("", ","), "霧の灯台守"),
     ],
 )
-def test_explicit_encoding_and_separator_override_detection(data, how):
+def test_explicit_encoding_and_separator_override_detection(data, how, title):
     result = read_works_file(data, wanted=WorksImportOptions(how))
-    assert (result.how.encoding or how.encoding, result.how.separator) == (how.encoding or "utf-8", ",")
+    assert (result.how.encoding, result.how.separator) == (how.encoding or "utf-8", ",")
+    assert result.rows[0].title == title
     assert not result.problems
 
 

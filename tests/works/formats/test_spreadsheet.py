@@ -267,7 +267,7 @@ def test_xlsx_export_round_trips_and_contains_no_formula():
 @pytest.mark.asvs("16.5.3")
 def test_arbitrary_bytes_are_read_or_raise_read_error(data):
     with contextlib.suppress(ReadError):
-        read_works_file(data)
+        assert all(row.title for row in read_works_file(data).rows)
 
 
 @given(st.text(max_size=200))
