@@ -76,7 +76,8 @@ def test_clause_list_filters_by_jurisdiction_purpose_state_and_text(app: Flask) 
     assert rows(staff.get("/clauses?state=unverified").text) == [
         row for row in all_rows if "Needs legal review" in row
     ]
-    assert all("United Kingdom" in row for row in rows(staff.get("/clauses?under=uk&purpose=law").text))
+    uk_rows = rows(staff.get("/clauses?under=uk&purpose=law").text)
+    assert {"United Kingdom" in row for row in uk_rows} == {True}
     assert len(rows(staff.get("/clauses?q=29A").text)) == 2
     assert "No clauses found." in staff.get("/clauses?q=nothingatall").text
 

@@ -154,7 +154,7 @@ class _Handler(BaseHTTPRequestHandler):
 
     def _send(self, path: str, body: Any, status: int = 200) -> None:
         data = body if isinstance(body, bytes) else json.dumps(body).encode()
-        self.server.requested_paths.append(path)
+        self.server.requested_paths.append(self.path if "/elsewhere" in self.path else path)
         status = self.server.faults.status.get(path, status)
         self.send_response(status)
         if 300 <= status < 400:

@@ -425,7 +425,7 @@ def test_invalid_id_token_is_rejected(sqlite_world: SsoWorld, case: str) -> None
 def test_faulty_provider_is_rejected_without_following_redirects(sqlite_world: SsoWorld, case: str) -> None:
     reason, sqlite_world.server.faults = FAULTY_PROVIDERS[case]
     assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
-    assert not [path for path in sqlite_world.server.requested_paths if path.startswith("/elsewhere")]
+    assert not [path for path in sqlite_world.server.requested_paths if "/elsewhere" in path]
 
 
 @pytest.mark.integration
