@@ -13,7 +13,7 @@ from portal.db import Base, Id, Instant, Json, append_only, enum_type
 
 
 class Stage(StrEnum):
-    """How far a campaign has escalated."""
+    """A campaign's stage, from first contact with the addressee to litigation or settlement."""
 
     outreach = "outreach"
     letter = "letter"

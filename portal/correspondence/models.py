@@ -52,7 +52,7 @@ DELIVERY_TRANSITIONS: Final = {
 
 
 class InquiryState(StrEnum):
-    """The lifecycle state of an inquiry."""
+    """The state of a member's complaint about a product's output."""
 
     open = "open"
     forwarded = "forwarded"

@@ -102,7 +102,7 @@ class Addressee(ResponseModel):
 
 
 class Campaign(ResponseModel):
-    """A matter about which the association writes one or more letters."""
+    """A campaign: one topic, with its addressee, participating members, exhibits and letters."""
 
     id: str
     title: Texts
@@ -145,7 +145,9 @@ class Participant(ResponseModel):
     reason: str | None
 
 
-AddresseeOnly = Annotated[bool, Field(description="Whether the public edition shows only its number.")]
+AddresseeOnly = Annotated[
+    bool, Field(description="Whether the public edition shows only the exhibit's number.")
+]
 
 
 class ExhibitEntry(RequestModel):
@@ -297,7 +299,7 @@ def get_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Exhibit:
 def edit_exhibit(
     session: Session, act: Actor, exhibit_id: Id, body: ExhibitChange, if_match: IfMatch
 ) -> Exhibit:
-    """Change an exhibit's description or audience. Votes that have opened keep the earlier version."""
+    """Change an exhibit's description or audience. Existing votes keep the earlier version."""
     campaigns.lock_campaign(session, get_exhibit(session, act, exhibit_id).campaign_id)
     session.expire_all()
     if_match.require(get_exhibit(session, act, exhibit_id))
@@ -306,7 +308,7 @@ def edit_exhibit(
 
 @api.route("DELETE /exhibits/{exhibit_id}", WRITE, msg("Remove an exhibit"))
 def remove_exhibit(session: Session, act: Actor, exhibit_id: Id) -> None:
-    """Remove an exhibit. Its number is not reused. Votes that have opened and issued letters keep it."""
+    """Remove an exhibit. Its number is not reused. It remains in existing votes and issued letters."""
     evidence.remove_exhibit(session, act, exhibit_id=exhibit_id)
 
 

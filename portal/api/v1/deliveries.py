@@ -133,7 +133,7 @@ class Delivery(ResponseModel):
 
 
 class SentEmail(ResponseModel):
-    """The deliveries that one email started: one for each address."""
+    """The deliveries created for an email, one for each address."""
 
     deliveries: list[Delivery]
 

@@ -94,7 +94,7 @@ class Draft(ResponseModel):
 
 
 class Notice(ResponseModel):
-    """A kind of content that an import left out or changed, with the first texts that it affected."""
+    """A kind of content that an import left out or changed, with a `count` and some `examples`."""
 
     code: str
     message: str
@@ -120,7 +120,7 @@ class NewDraft(Draft):
 
 
 class WorkingCopy(ResponseModel):
-    """The editor's current text, visible to staff only, with the number of saves for each language."""
+    """The editor's current text, visible to staff only. `versions` counts the saves in each language."""
 
     texts: Texts
     versions: dict[str, int]
@@ -232,7 +232,7 @@ class Clause(ResponseModel):
 
 
 class Edition(ResponseModel):
-    """A registered PDF. `size` is in bytes."""
+    """The sealed PDF of one edition. `size` is in bytes."""
 
     edition: str
     file_digest: str

@@ -36,7 +36,10 @@ class Withdrawal(ResponseModel):
 
 
 class Withdrawn(ResponseModel):
-    """Members that withdrew after the letter was numbered: the `total`, and those `named` in the edition."""
+    """Members that withdrew after the letter got its reference number.
+
+    `total` counts all of them, and `named` lists those that the edition names.
+    """
 
     total: int
     named: list[Withdrawal]
@@ -74,7 +77,7 @@ class Sequel(ResponseModel):
 
 
 class PublicFile(ResponseModel):
-    """A registered PDF."""
+    """The digest and size of a sealed PDF."""
 
     sha256: str
     bytes: int

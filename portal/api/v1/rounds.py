@@ -93,7 +93,7 @@ class Round(ResponseModel):
     closed_at: datetime | None
     close_reason: str | None
     countersigning: Annotated[
-        str | None, Field(description="Once the vote has passed, one of: open, complete, refused.")
+        str | None, Field(description="The countersigning state of a passed vote: open, complete or refused.")
     ]
 
 
@@ -104,7 +104,10 @@ class _OpenedRound(Round):
 
 
 class Quorum(ResponseModel):
-    """The tally of a vote, as numbers of members. `held` counts approvals suspended by a reservation."""
+    """The tally of a vote, as numbers of members.
+
+    `held` is the number of approvals with a reservation that do not count towards the quorum yet.
+    """
 
     reached: bool
     certain: Annotated[
@@ -240,7 +243,7 @@ def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
 def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) -> Page[SignoffState]:
     """List the answer of each member on the roll.
 
-    A member that withdrew before the letter was numbered counts as unanswered.
+    A member that withdrew before the letter got its reference number counts as unanswered.
     """
     at = _get_tally_time(session, act, round_id)
     answers = tally.get_latest_answers(session, round_id)

@@ -61,7 +61,7 @@ class ListedSigner(SignerEntry):
         bool | None,
         Field(
             description="Whether the company issues the letter jointly with the association. It must then "
-            "sign, and is named publicly. If no signer has this field, the companies marked before are kept."
+            "sign, and is named publicly. If no signer has this field, the joint issuers are unchanged."
         ),
     ] = None
 

@@ -71,7 +71,9 @@ def list_sign_on_requests(session: Session, act: Actor, letter_id: Id, paging: P
 def accept_sign_on_requests(
     session: Session, act: Actor, letter_id: Id, body: SignOnSelection
 ) -> SignOnOutcome:
-    """Accept requests as supporters and email each signer. After issue, they join the pending supplement.
+    """Accept requests to sign, add their companies as supporters and email each signer.
+
+    If the letter has already been issued, the companies join its pending supplement.
 
     Returns 409 with the reason while the letter cannot take signatures; the requests then stay pending.
     """

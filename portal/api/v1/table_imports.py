@@ -64,7 +64,7 @@ class TableNotice(ResponseModel):
 
 
 class TableQuestion(ResponseModel):
-    """A decision that applies to all the rows it concerns. Send the answer in `options.answers`."""
+    """A question about how to import a group of rows. Send one answer for all in `options.answers`."""
 
     key: str
     prompt: str

@@ -15,7 +15,7 @@ from portal.works.fields.identifiers import Identifier, IdentifierScheme
 
 
 class WorkKind(StrEnum):
-    """The kind of a work."""
+    """The type of a creative work, such as a film or a television series."""
 
     tv = "tv"
     film = "film"
