@@ -33,9 +33,10 @@ _MAX_SEARCH_WORDS: Final = 6
 
 
 class _Source(NamedTuple):
-    """A sealed schedule file, and the English names of the companies whose works are left out of it.
+    """A sealed schedule file, and the companies to leave out when it is read.
 
-    ``removed_names`` holds those companies' names in every language.
+    ``excluded`` holds those companies' English names, and ``removed_names`` their names in every language.
+    ``works`` is the number of works in the file.
     """
 
     digest: str
@@ -73,7 +74,7 @@ class PublicSchedule:
 def load_public_schedule(
     session: Session, _act: Actor, *, page: PublicLetterPage, files: FileStore
 ) -> PublicSchedule:
-    """Return the works of a published letter and its published supplements, or none once it has ended.
+    """Return the works of a published letter and its published supplements, while it is in force.
 
     A company that has removed its public name or withdrawn is left out, as a creator and with the works that
     it owns. The cache key includes those companies, so a removal takes effect at once in every process.

@@ -30,7 +30,11 @@ def align_char_stream(
     names: Mapping[tuple[str, PassageLocation], str],
     untracked: ChangeAuthor,
 ) -> list[TrackedChar]:
-    """Link the stream's characters to the passages *some*, attributing untracked changes to *untracked*."""
+    """Link the stream's characters to the passages *some*, attributing untracked changes to *untracked*.
+
+    *names* maps each passage's language and location to its bookmark name. A character whose ``ends`` is set
+    is a paragraph mark.
+    """
     paragraphs = _split_original_paragraphs(stream)
     texts = [_get_original_text(chars) for chars in paragraphs]
     matched = _keep_ordered_matches(_match_paragraphs(paragraphs, texts, some, names))
@@ -61,36 +65,39 @@ def _match_paragraphs(
     paragraphs: Sequence[Sequence[TrackedChar]],
     texts: Sequence[str],
     passages: Sequence[DocxPassage],
-    names: Mapping[tuple[str, PassageLocation], str],
+    bookmark_names: Mapping[tuple[str, PassageLocation], str],
 ) -> dict[int, int]:
     """Map paragraph indexes to passage indexes: by bookmark, then by equal text, then by similarity."""
     matches: dict[int, int] = {}
     unmatched = dict(enumerate(passages))
 
-    def record_match(paragraph: int, passage: int) -> None:
-        if paragraph not in matches and passage in unmatched:
-            matches[paragraph] = passage
-            del unmatched[passage]
+    def record_match(paragraph: int, passage_index: int) -> None:
+        if paragraph not in matches and passage_index in unmatched:
+            matches[paragraph] = passage_index
+            del unmatched[passage_index]
 
-    indexes = {
-        names[candidate.language, candidate.place]: number for number, candidate in enumerate(passages)
+    indexes_by_bookmark = {
+        bookmark_names[candidate.language, candidate.place]: number
+        for number, candidate in enumerate(passages)
     }
     for number, paragraph in enumerate(paragraphs):
-        for name in (name for char in paragraph if char.ends for name in char.ends.names if name in indexes):
-            bookmarked = passages[indexes[name]]
+        for name in (
+            name for char in paragraph if char.ends for name in char.ends.names if name in indexes_by_bookmark
+        ):
+            bookmarked = passages[indexes_by_bookmark[name]]
             if texts[number] and (
                 bookmarked.kind in {PassageKind.guide, PassageKind.cell}
                 or Indel.normalized_similarity(texts[number], bookmarked.text) >= MIN_SIMILARITY
             ):
-                record_match(number, indexes[name])
+                record_match(number, indexes_by_bookmark[name])
     indexes_by_text: dict[str, list[int]] = defaultdict(list)
-    for passage, candidate in unmatched.items():
-        indexes_by_text[candidate.text].append(passage)
+    for passage_index, candidate in unmatched.items():
+        indexes_by_text[candidate.text].append(passage_index)
     for number, text in enumerate(texts):
         if text and number not in matches and indexes_by_text.get(text):
             record_match(number, indexes_by_text[text].pop(0))
-    for number, passage in _match_by_similarity(texts, passages, matches, unmatched):
-        record_match(number, passage)
+    for number, passage_index in _match_by_similarity(texts, passages, matches, unmatched):
+        record_match(number, passage_index)
     return matches
 
 
@@ -147,7 +154,7 @@ def _link_to_passage(
     paragraph: Sequence[TrackedChar], text: str, passage: DocxPassage, untracked: ChangeAuthor
 ) -> Iterator[TrackedChar]:
     """Link a paragraph's characters to those of *passage*, marking differences as untracked changes."""
-    if passage.kind is PassageKind.guide:  # Its wording may have changed since the export.
+    if passage.kind is PassageKind.guide:  # The return instructions may be reworded after an export.
         for char in paragraph:
             char.passage = passage if char.state is ChangeState.same else None
             yield char
@@ -200,13 +207,15 @@ _MIN_UNCHANGED_LENGTH: Final = 3
 def diff_char_states(old: str, new: str) -> Iterator[tuple[ChangeState, int]]:
     """Diff by word and yield (state, index in *old*) per character. The index is 0 for insertions."""
     old_tokens, new_tokens = split_tokens(old), split_tokens(new)
-    offset, steps = 0, list(Indel.opcodes(old_tokens, new_tokens))
-    for number, step in enumerate(steps):
-        text = "".join(old_tokens[step.src_start : step.src_end])
-        is_island = 0 < number < len(steps) - 1 and len(text.strip()) < _MIN_UNCHANGED_LENGTH
-        if step.tag == "equal" and not is_island:
+    offset, opcodes = 0, list(Indel.opcodes(old_tokens, new_tokens))
+    for number, opcode in enumerate(opcodes):
+        text = "".join(old_tokens[opcode.src_start : opcode.src_end])
+        is_short_gap = 0 < number < len(opcodes) - 1 and len(text.strip()) < _MIN_UNCHANGED_LENGTH
+        if opcode.tag == "equal" and not is_short_gap:
             yield from ((ChangeState.same, offset + n) for n in range(len(text)))
         else:
             yield from ((ChangeState.gone, offset + n) for n in range(len(text)))
-            yield from ((ChangeState.added, 0) for _ in "".join(new_tokens[step.dest_start : step.dest_end]))
+            yield from (
+                (ChangeState.added, 0) for _ in "".join(new_tokens[opcode.dest_start : opcode.dest_end])
+            )
         offset += len(text)

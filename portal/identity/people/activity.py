@@ -33,7 +33,12 @@ MAX_EVENTS_SHOWN: Final = 200
 
 
 class EventKind(StrEnum):
-    """The type of an account event."""
+    """The type of an account event.
+
+    ``failed`` is a failed sign-in, and ``second_failed`` a failed second factor after a correct password.
+    ``reset_asked`` and ``email_asked`` are requests for a password reset and an email address change.
+    ``factors_forgotten`` is a second-factor reset.
+    """
 
     signed_in = "signed_in"
     failed = "failed"
@@ -159,7 +164,7 @@ def _list_recent_sign_ins(session: Session, act: Actor, person_id: str) -> list[
 def is_unfamiliar_sign_in(session: Session, act: Actor, person_id: str) -> bool:
     """Return whether the request's subnet or browser type is new for this person.
 
-    Returns False for a first sign-in. Call this before recording the sign-in.
+    Returns False if there was no sign-in within `FAMILIAR_PERIOD`. Call this before recording the sign-in.
     """
     sign_ins = _list_recent_sign_ins(session, act, person_id)
     subnets, browsers = {subnet for subnet, _ in sign_ins}, {browser for _, browser in sign_ins}
@@ -176,11 +181,11 @@ def purge_account_events(session: Session, act: Actor, *, kept: timedelta) -> in
     account_hashes = {hash_attempted_email(email) for email in session.scalars(email_query)}
     delete_expired = sa.delete(AccountEvent).where(AccountEvent.at < act.at - kept).returning(AccountEvent.id)
     deleted = len(session.scalars(delete_expired).all())
-    attempted = sa.select(AccountEvent.subject).where(
+    old_hashes_query = sa.select(AccountEvent.subject).where(
         AccountEvent.subject.is_not(None), AccountEvent.at < act.at - UNKNOWN_ACCOUNT_RETENTION
     )
     unknown_hashes = sorted(
-        {subject for subject in session.scalars(attempted.distinct()) if subject} - account_hashes
+        {subject for subject in session.scalars(old_hashes_query.distinct()) if subject} - account_hashes
     )
     for start in range(0, len(unknown_hashes), 500):
         batch = unknown_hashes[start : start + 500]

@@ -21,6 +21,8 @@ from portal.members.names import get_order_rule_for_language, get_sort_key
 
 
 class _Name(NamedTuple):
+    """A minimal `Nameable` for `get_sort_key`. ``reading`` is the phonetic name."""
+
     names: Mapping[str, str]
     reading: str
     category: str = ""

@@ -1,4 +1,9 @@
-"""Manage seats, which define who may act for a member and in which roles."""
+"""Manage seats, which define who may act for a member and in which roles.
+
+A binding role (signatory or officer) takes effect only with verified signing authority. It is unrelated to a
+step-up binding, which ties step-up authentication to one action. A seat ``rests`` while its account is
+disabled.
+"""
 
 from __future__ import annotations
 
@@ -115,8 +120,8 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
     return tuple(views)
 
 
-def _read_basis(row: Any, claim: str) -> AuthorityBasis:
-    return AuthorityBasis(*(getattr(row, f"{claim}_{name}") for name in _BASIS_COLUMNS))
+def _read_basis(row: Any, prefix: str) -> AuthorityBasis:
+    return AuthorityBasis(*(getattr(row, f"{prefix}_{name}") for name in _BASIS_COLUMNS))
 
 
 @db.prepared_query
@@ -232,7 +237,10 @@ def _list_including_disabled(session: Session, member_id: str | None) -> tuple[S
 def require_seat_permission(
     act: Actor, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
 ) -> None:
-    """Call `require_permission`, and raise `NotFound` if a member's user targets the association's seats."""
+    """Call `require_permission`, and raise `NotFound` if a member's user targets the association's seats.
+
+    *about* is the step-up binding. *to_look* skips step-up authentication, for a preview.
+    """
     require_permission(act, permission, member_id=member_id, about=about, to_look=to_look)
     if member_id is None and not act.is_staff:
         raise NotFound
@@ -428,11 +436,11 @@ def lock_managed_seat(session: Session, act: Actor, permission: Permission, seat
 
     Permissions are checked before anything about the seat is revealed. *about* is the step-up binding.
     """
-    owner = session.execute(sa.select(Seat.member_id).where(Seat.id == seat_id)).first()
-    if owner is None:
+    seat = session.execute(sa.select(Seat.member_id).where(Seat.id == seat_id)).first()
+    if seat is None:
         raise NotFound
-    require_seat_permission(act, permission, owner[0], about)
-    require_administrator(act, owner[0])
+    require_seat_permission(act, permission, seat.member_id, about)
+    require_administrator(act, seat.member_id)
     row = db.lock_row(session, Seat, seat_id)
     if row.ended_at is not None:
         raise Conflict(msg("This user has been removed."))

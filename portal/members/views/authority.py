@@ -108,26 +108,28 @@ def _get_allowed_actions(act: Actor, claim: members.ClaimView) -> dict[str, bool
     """Return which forms to show. The service layer enforces the permissions."""
     is_pending = claim.state == "claimed" and claim.seat.ended_at is None
     is_other_person = act.person_id != claim.seat.person_id
-    manages = (
+    can_manage_seat = (
         act.member_id == claim.seat.member_id
         if claim.seat.member_id is not None and not act.is_staff
         else claim.seat.member_id is not None or Role.administrator in act.roles
     )
-    verifies = act.may(Permission.authority_verify) and is_other_person and act.person_id != claim.claimed_by
+    can_verify = (
+        act.may(Permission.authority_verify) and is_other_person and act.person_id != claim.claimed_by
+    )
     return {
-        "decide": is_pending and verifies,
+        "decide": is_pending and can_verify,
         "ask": is_pending and act.may(Permission.authority_verify),
-        # Staff may add evidence only to their own claims; members answer for themselves.
+        # "more" is the evidence form. Staff may add evidence only to claims that they submitted.
         "more": is_pending
         and is_other_person
-        and manages
+        and can_manage_seat
         and act.may(Permission.authority_claim)
         and (not act.is_staff or act.person_id == claim.claimed_by),
-        "withdraw": manages
+        "withdraw": can_manage_seat
         and claim.state in {"claimed", "verified"}
         and act.may(Permission.authority_withdraw),
         "claim": is_other_person
-        and manages
+        and can_manage_seat
         and claim.seat.ended_at is None
         and act.may(Permission.authority_claim),
     }

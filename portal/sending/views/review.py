@@ -49,36 +49,45 @@ from portal.web.responses import flash_and_redirect, make_download_response
 
 @route(bp, "/drafts/<letter_id>/review", Permission.round_open, methods=("GET", "POST"))
 def review(letter_id: str) -> ResponseReturnValue:
-    """Show what would be sent, and send it."""
+    """Show what would be sent, and on POST save the letter options, circulate the draft or send it.
+
+    Two hidden fields detect concurrent edits: ``seen`` is the digest of the review that the page showed, and
+    ``shown`` the terms that it started with. On a stale page, fields that the user left alone take the saved
+    values. ``letter_review.lines`` is the roll, and a carried round is one that has passed.
+    """
     act = current_actor()
     signers = db.read(service.list_signers, act, letter_id=letter_id)
     try:
-        current = db.read(service.build_review, act, letter_id=letter_id, signers=signers)
+        letter_review = db.read(service.build_review, act, letter_id=letter_id, signers=signers)
     except ValidationError:
         return _redirect_to_errors(act, letter_id)
-    if (sent_round := current.sent_round or db.fetch(signoffs.find_carried_round, letter_id)) is not None:
-        is_held_up = current.letter.supplements and signers and not current.sent_round
+    if (
+        sent_round := letter_review.sent_round or db.fetch(signoffs.find_carried_round, letter_id)
+    ) is not None:
+        awaits_countersigning = letter_review.letter.supplements and signers and not letter_review.sent_round
         return _explain_already_sent(
-            sent_round, AWAITING_ADDITION_MESSAGE if is_held_up else service.ALREADY_SENT_MESSAGE
+            sent_round, AWAITING_ADDITION_MESSAGE if awaits_countersigning else service.ALREADY_SENT_MESSAGE
         )
-    form = saved = _build_form(act, current, None)
-    if not (current.lines or saved.sign_on.data):
+    form = saved_form = _build_form(act, letter_review, None)
+    if not (letter_review.lines or saved_form.sign_on.data):
         return redirect(url_for("sending.signers", letter_id=letter_id), 303)
     if request.method == "POST":
-        is_stale = request.form.get("seen") != current.digest
-        form = _build_form(act, current, saved.update_unedited(request.form) if is_stale else request.form)
-    form.shown.data = saved.encode_terms()
-    editor = _read_rule(form, current)
-    # The countries of new members are only defaults, so they are shown before they are frozen.
-    must_check = (
+        is_stale = request.form.get("seen") != letter_review.digest
+        form = _build_form(
+            act, letter_review, saved_form.update_unedited(request.form) if is_stale else request.form
+        )
+    form.shown.data = saved_form.encode_terms()
+    editor = _read_rule(form, letter_review)
+    # New members get a default country. If locations were just turned on, show them before sending.
+    must_confirm_countries = (
         form.locations.data
-        and not saved.locations.data
-        and not all(match.member for match in current.matches)
+        and not saved_form.locations.data
+        and not all(match.member for match in letter_review.matches)
     )
     is_sending = bool({"send", "circulate"} & set(request.form))
-    if editor.complete and ("save_options" in request.form or (is_sending and must_check)):
+    if editor.complete and ("save_options" in request.form or (is_sending and must_confirm_countries)):
         try:
-            current = _save_options(act, form, current)
+            letter_review = _save_options(act, form, letter_review)
             if is_sending:
                 message = msg("Nothing has been sent yet. Check the signers’ countries, then try again.")
                 editor.problems = (FieldError("", message),)
@@ -86,52 +95,56 @@ def review(letter_id: str) -> ResponseReturnValue:
             editor.problems, editor.status = error.problems, error.status
     elif editor.complete and editor.rule is not None and is_sending:
         try:
-            return _submit(act, form, current, editor.rule)
+            return _submit(act, form, letter_review, editor.rule)
         except PortalError as error:
             editor.problems, editor.status = to_form_errors(error), error.status
-    return _render_review(act, form, current, editor)
+    return _render_review(act, form, letter_review, editor)
 
 
-def _build_form(act: Actor, current: service.Review, submitted: MultiDict[str, str] | None) -> ReviewForm:
+def _build_form(
+    act: Actor, letter_review: service.Review, submitted: MultiDict[str, str] | None
+) -> ReviewForm:
     """Return the form with the *submitted* values, and otherwise the letter's saved terms and options."""
     form = ReviewForm(formdata=submitted, deadline=get_default_deadline())
-    if terms := db.read(find_terms, act, letter_id=current.letter.id):
+    if terms := db.read(find_terms, act, letter_id=letter_review.letter.id):
         form.carry_terms(terms, act.at)
-    elif submitted is None and (supplemented := current.letter.supplements):
+    elif submitted is None and (supplemented := letter_review.letter.supplements):
         original = db.read(signoffs.get_round, act, round_id=supplemented.round_id)
         form.visibility.data, form.officers_needed.data = original.visibility.value, original.officers_needed
-    campaign = db.read(campaigns.get_campaign, act, current.letter.campaign_id)
+    campaign = db.read(campaigns.get_campaign, act, letter_review.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
     form.issuers.choices = [
-        (line.member_id, get_localized_text(line.names, current_language())) for line in current.lines
+        (line.member_id, get_localized_text(line.names, current_language())) for line in letter_review.lines
     ]
     if form.get_issuers() is None:
-        form.issuers.data = current.issuers
+        form.issuers.data = letter_review.issuers
     form.order_rule.data = form.order_rule.data or campaign.order_rule
     form.strict.data = form.strict.data or campaign.strict
-    if not current.lines:
+    if not letter_review.lines:
         form.threshold.data = NO_THRESHOLD
     if submitted is None:
-        link = db.read(links.get_link, act, letter_id=current.letter.id)
+        link = db.read(links.get_link, act, letter_id=letter_review.letter.id)
         form.eligibility.data = link.eligibility if link else ""
         is_open = bool(link and link.is_open)
-        form.sign_on.data = is_open or (not current.lines and bool(link or request.values.get("sign_on")))
+        form.sign_on.data = is_open or (
+            not letter_review.lines and bool(link or request.values.get("sign_on"))
+        )
     return form
 
 
-def _explain_already_sent(view: signoffs.RoundView, message: LazyMessage) -> ResponseReturnValue:
+def _explain_already_sent(round_: signoffs.RoundView, message: LazyMessage) -> ResponseReturnValue:
     """Redirect to the vote, but first show any text that was typed and would otherwise be lost."""
     texts = (field for field in ReviewForm() if field.type in {"StringField", "TextAreaField"})
     if filled := [field for field in texts if field.data]:
-        return render_template("sending/already_sent.html", round=view, typed=filled), Conflict.status
-    return flash_and_redirect(message, "signoffs.show", round_id=view.id)
+        return render_template("sending/already_sent.html", round=round_, typed=filled), Conflict.status
+    return flash_and_redirect(message, "signoffs.show", round_id=round_.id)
 
 
-def _save_options(act: Actor, form: ReviewForm, current: service.Review) -> service.Review:
+def _save_options(act: Actor, form: ReviewForm, letter_review: service.Review) -> service.Review:
     """Save the letter options, and return the review with them. The other entries stay in the form."""
     if (options := form.get_letter_options()) is None:
-        return current
-    letter, order_rule = current.letter, form.order_rule.data
+        return letter_review
+    letter, order_rule = letter_review.letter, form.order_rule.data
     db.run(
         campaigns.set_letter_options,
         act,
@@ -140,11 +153,11 @@ def _save_options(act: Actor, form: ReviewForm, current: service.Review) -> serv
         order_rule=order_rule,
         issuers=form.get_issuers(),
     )
-    signers = [match.signer for match in current.matches]
-    saved = db.read(service.build_review, act, letter_id=letter.id, signers=signers)
-    if form.seen.data == current.digest:  # The user's own change does not make the page stale.
-        form.seen.data = saved.digest
-    return saved
+    signers = [match.signer for match in letter_review.matches]
+    updated_review = db.read(service.build_review, act, letter_id=letter.id, signers=signers)
+    if form.seen.data == letter_review.digest:  # The user's own change does not make the page stale.
+        form.seen.data = updated_review.digest
+    return updated_review
 
 
 def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
@@ -156,10 +169,10 @@ def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
     return redirect(url_for("sending.signers", letter_id=letter_id), 303)
 
 
-def _read_rule(form: ReviewForm, current: service.Review) -> RuleEditorState:
+def _read_rule(form: ReviewForm, letter_review: service.Review) -> RuleEditorState:
     """Return the rule of the chosen threshold, or of the rule builder. A supplement has no minimum."""
-    editor = read_rule_editor(form, current.lines, supplement=False)
-    if current.letter.supplements:
+    editor = read_rule_editor(form, letter_review.lines, supplement=False)
+    if letter_review.letter.supplements:
         return RuleEditorState(editor.tree, parse_rule(NO_MINIMUM), complete=editor.complete)
     if form.threshold.data != CUSTOM_THRESHOLD:
         tree = builder.build_preset_tree(form.threshold.data, ())
@@ -179,19 +192,19 @@ def _read_rule(form: ReviewForm, current: service.Review) -> RuleEditorState:
     return editor
 
 
-def _needs_step_up(act: Actor, form: ReviewForm, current: service.Review) -> bool:
-    return db.read(service.needs_invitations, act, review=current, strict=bool(form.strict.data))
+def _needs_step_up(act: Actor, form: ReviewForm, letter_review: service.Review) -> bool:
+    return db.read(service.needs_invitations, act, review=letter_review, strict=bool(form.strict.data))
 
 
 def _submit(
-    act: Actor, form: ReviewForm, current: service.Review, rule: dict[str, Any]
+    act: Actor, form: ReviewForm, letter_review: service.Review, rule: dict[str, Any]
 ) -> ResponseReturnValue:
     shown_digest = form.seen.data or ""
     form.bind_to("send letter", shown_digest)
     arguments: dict[str, Any] = {
         "terms": Terms(rule, form.entered_terms, (form.message.data or "").strip(), form.get_link_choice()),
-        "letter_id": current.letter.id,
-        "signers": [match.signer for match in current.matches],
+        "letter_id": letter_review.letter.id,
+        "signers": [match.signer for match in letter_review.matches],
         "note": form.note.data or "",
         "strict": bool(form.strict.data),
         "seen": shown_digest,
@@ -200,30 +213,38 @@ def _submit(
         "order_rule": form.order_rule.data,
         "issuers": form.get_issuers(),
     }
-    if _needs_step_up(act, form, current):
+    if _needs_step_up(act, form, letter_review):
         act = form.verify_step_up()
     if "circulate" in request.form:
-        db.run(circulate_on_terms, act, review=current, **arguments)
+        db.run(circulate_on_terms, act, review=letter_review, **arguments)
         message = msg("Draft circulated for comments.")
-        sent_requests = db.read(requests.list_letter_requests, act, letter_id=current.letter.id).values()
-        if sent_requests and not current.is_changed and all(sent.sent_at < act.at for sent in sent_requests):
+        sent_requests = db.read(
+            requests.list_letter_requests, act, letter_id=letter_review.letter.id
+        ).values()
+        if (
+            sent_requests
+            and not letter_review.is_changed
+            and all(sent.sent_at < act.at for sent in sent_requests)
+        ):
             message = msg("Everyone has already been asked to comment on this draft, so no emails were sent.")
-        return flash_and_redirect(message, "desk.status", campaign_id=current.letter.campaign_id)
-    view = db.run(
+        return flash_and_redirect(message, "desk.status", campaign_id=letter_review.letter.campaign_id)
+    round_ = db.run(
         send_on_terms,
         act,
         seal=get_hooks().describe_seal(act.at),
         accept_typed_signatories=bool(form.accept_typed_signatories.data),
         **arguments,
     )
-    return flash_and_redirect(msg("Letter sent for signature."), "signoffs.show", round_id=view.id)
+    return flash_and_redirect(msg("Letter sent for signature."), "signoffs.show", round_id=round_.id)
 
 
 def _render_review(
-    act: Actor, form: ReviewForm, current: service.Review, editor: RuleEditorState
+    act: Actor, form: ReviewForm, letter_review: service.Review, editor: RuleEditorState
 ) -> ResponseReturnValue:
-    stale = refresh_digest_fields(form, {"seen": current.digest}, {"seen": service.STALE_REVIEW_MESSAGE})
-    form.bind_to("send letter", current.digest)
+    stale = refresh_digest_fields(
+        form, {"seen": letter_review.digest}, {"seen": service.STALE_REVIEW_MESSAGE}
+    )
+    form.bind_to("send letter", letter_review.digest)
     problems: tuple[FieldError, ...] = merge_form_errors(stale, editor.problems)
     terms = form.entered_terms if editor.complete else signoffs.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
     seal, rule_text = get_hooks().describe_seal(act.at), None
@@ -231,7 +252,7 @@ def _render_review(
         checks = db.read(
             service.check_review,
             act,
-            review=current,
+            review=letter_review,
             rule=editor.rule or "1",
             terms=terms,
             seal=seal,
@@ -240,29 +261,29 @@ def _render_review(
     except ValidationError as error:  # The rule names a company that is no longer listed.
         checks, problems = (), problems or error.problems
     else:
-        names = {line.member_id: line.names for line in current.lines}
+        names = {line.member_id: line.names for line in letter_review.lines}
         rule_text = editor.rule and describe_quorum_rule(editor.rule, names)
-    campaign_id = current.letter.campaign_id
-    categories = sorted({line.category for line in current.lines} - {""})
+    campaign_id = letter_review.letter.campaign_id
+    categories = sorted({line.category for line in letter_review.lines} - {""})
     page = render_template(
         "sending/review.html",
-        review=current,
-        letter=current.letter,
+        review=letter_review,
+        letter=letter_review.letter,
         form=form,
         editor=editor,
         problems=problems,
         checks=checks,
-        edit=db.read(find_edit, act, letter_id=current.letter.id) if current.open_round else None,
+        edit=db.read(find_edit, act, letter_id=letter_review.letter.id) if letter_review.open_round else None,
         sentence=rule_text,
-        notices=list_import_notices(current.letter),
+        notices=list_import_notices(letter_review.letter),
         is_custom=form.threshold.data == CUSTOM_THRESHOLD,
         is_strict=db.fetch(requests.needs_step_up, campaign_id),
-        needs_step_up=_needs_step_up(act, form, current),
-        newcomers=db.read(service.list_newcomers, act, review=current),
+        needs_step_up=_needs_step_up(act, form, letter_review),
+        newcomers=db.read(service.list_newcomers, act, review=letter_review),
         categories=categories,
         kinds=CONDITION_KIND_LABELS,
-        hidden_kinds=list_hidden_rule_kinds(categories, current.frame),
-        codes=drafting.order_languages(current.document.languages, current_language()),
+        hidden_kinds=list_hidden_rule_kinds(categories, letter_review.frame),
+        codes=drafting.order_languages(letter_review.document.languages, current_language()),
     )
     failed = problems or editor.wrong or form.errors
     return page, Conflict.status if stale else editor.status if failed else 200

@@ -2,6 +2,10 @@
 
 All wording comes from `portal.signoffs.receipts.layout_v1_labels`. The typesetting helpers are shared with
 the redline PDF; ``tests/upgrade`` fails if a change to them alters a receipt.
+
+In a stored receipt, ``act`` is the member's answer, ``frame`` the letter's frozen cover data, and ``shown``
+the digests of what the signer saw. ``recorded`` is set if staff entered an answer that was given offline, and
+its ``said_by`` is the person who gave it.
 """
 
 from __future__ import annotations
@@ -200,11 +204,11 @@ def _list_pieces(block: document.Block, language: str) -> Iterator[DiffPiece]:
 
 
 def _build_heading(key: str, wording: Wording) -> TextBlock:
-    text, bold = (
+    text, bold_font = (
         replace_missing_glyphs(wording.format_phrase(key), wording.language),
         get_serif_family(wording.language, bold=True),
     )
-    return TextBlock(text, bold, 11.5, 17, tag="H2", colour=INK, before=12, after=3, keep=True)
+    return TextBlock(text, bold_font, 11.5, 17, tag="H2", colour=INK, before=12, after=3, keep=True)
 
 
 def _build_table(title_key: str, rows: Iterable[_Row], wording: Wording) -> TableBlock:
@@ -237,10 +241,10 @@ def _build_table(title_key: str, rows: Iterable[_Row], wording: Wording) -> Tabl
 
 
 def _draw_footer(title: str, wording: Wording, canvas: PdfCanvas, page: int, pages: int) -> None:
-    style = get_sans_family(wording.language)
+    font = get_sans_family(wording.language)
     page_label = replace_missing_glyphs(
         wording.format_phrase("page", page=page, pages=pages), wording.language
     )
     with canvas.artifact("Pagination"):
-        canvas.draw_text(FRAME.left, 42, title, 8.5, style=style, colour=GREY)
-        canvas.draw_text(FRAME.right, 42, page_label, 8.5, style=style, align="right", colour=GREY)
+        canvas.draw_text(FRAME.left, 42, title, 8.5, style=font, colour=GREY)
+        canvas.draw_text(FRAME.right, 42, page_label, 8.5, style=font, align="right", colour=GREY)

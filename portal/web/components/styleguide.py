@@ -46,7 +46,11 @@ bp = Blueprint("styleguide", __name__)
 
 
 class SampleForm(Form):
-    """A form with one field of every type."""
+    """A form with one field of every type.
+
+    ``wrong`` is shown with an error; ``one``, ``some`` and ``which`` are a select, checkboxes and radio
+    buttons. The attributes that are not fields stand in for those of a `StepUpForm`.
+    """
 
     name = StringField(_l("Name"))
     wrong = StringField(_l("Category"))

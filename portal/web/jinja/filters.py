@@ -107,11 +107,13 @@ def select_translation(texts: Mapping[str, Any] | None, wanted: str | None = Non
 
 
 @lru_cache(maxsize=4_096, typed=True)  # typed: a Markup compares equal to the same plain str.
-def _wrap_name(name: str, tag: str, element: str, kind: str, page: str) -> Markup:
-    """Wrap a name in an element with ``lang``, and with ``dir`` if it differs from the *page* direction."""
-    name_direction = "rtl" if is_right_to_left(tag) else "ltr"
-    dir_attribute = "" if name_direction == page else Markup(' dir="{}"').format(name_direction)
-    return Markup('<{0} class="{1}" lang="{2}"{3}>{4}</{0}>').format(element, kind, tag, dir_attribute, name)
+def _wrap_name(name: str, language: str, element: str, css_class: str, page_direction: str) -> Markup:
+    """Wrap a name in an element with ``lang``, and with ``dir`` if it differs from *page_direction*."""
+    name_direction = "rtl" if is_right_to_left(language) else "ltr"
+    dir_attribute = "" if name_direction == page_direction else Markup(' dir="{}"').format(name_direction)
+    return Markup('<{0} class="{1}" lang="{2}"{3}>{4}</{0}>').format(
+        element, css_class, language, dir_attribute, name
+    )
 
 
 def format_company_name(names: Mapping[str, str] | None, write: Callable[[str], Markup] = escape) -> Markup:

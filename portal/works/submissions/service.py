@@ -92,19 +92,23 @@ def preview_submission_digests(
     """Return the digest that submitting would produce for each default consent, and the row count."""
     require_permission(act, Permission.works_submit, member_id=member_id)
     campaigns.get_participant(session, campaign_id, member_id)
-    row = find_list(session, campaign_id, member_id)
+    works_list = find_list(session, campaign_id, member_id)
     columns = (
-        _load_draft_columns(session, row) if row is not None else to_stored_columns(WorkColumns.from_rows(()))
+        _load_draft_columns(session, works_list)
+        if works_list is not None
+        else to_stored_columns(WorkColumns.from_rows(()))
     )
     return {
         consent: _digest_columns(_fill_default_consent(columns, consent)) for consent in WorkListing
     }, len(columns["title"])
 
 
-def _load_draft_columns(session: Session, row: WorksList) -> dict[str, Sequence[Any]]:
+def _load_draft_columns(session: Session, works_list: WorksList) -> dict[str, Sequence[Any]]:
     """Load the draft's raw stored values, by column."""
     rows = session.execute(
-        sa.select(*raw_work_columns(DraftWork)).where(DraftWork.list_id == row.id).order_by(DraftWork.number)
+        sa.select(*raw_work_columns(DraftWork))
+        .where(DraftWork.list_id == works_list.id)
+        .order_by(DraftWork.number)
     ).all()
     return dict(
         zip(STORED_COLUMNS, zip(*rows, strict=True) if rows else [()] * len(STORED_COLUMNS), strict=True)
@@ -135,27 +139,31 @@ def submit_list(
     campaigns.require_joined(session, campaign_id, member_id)
     if consent not in set(WorkListing):
         raise ValidationError([FieldError("consent", msg("Choose where your works may be listed."))])
-    row = lock_works_list(session, campaign_id, member_id)
-    if shown is not None and row.version != shown:
+    works_list = lock_works_list(session, campaign_id, member_id)
+    if shown is not None and works_list.version != shown:
         raise StaleDataError(msg("The list has changed since you opened it. Review it before you submit."))
-    if row.state is ListState.returned:  # It can be resubmitted even if it needed no change.
-        row.state = transition(LIST_TRANSITIONS, row.state, ListState.draft, msg("The works list"))
-    row.state = transition(LIST_TRANSITIONS, row.state, ListState.submitted, msg("The works list"))
-    row.consent, row.reason, row.changed_at = WorkListing(consent), None, act.at
-    if invalid_count := count_invalid_rows(session, row.id):
+    if works_list.state is ListState.returned:  # It can be resubmitted even if it needed no change.
+        works_list.state = transition(
+            LIST_TRANSITIONS, works_list.state, ListState.draft, msg("The works list")
+        )
+    works_list.state = transition(
+        LIST_TRANSITIONS, works_list.state, ListState.submitted, msg("The works list")
+    )
+    works_list.consent, works_list.reason, works_list.changed_at = WorkListing(consent), None, act.at
+    if invalid_count := count_invalid_rows(session, works_list.id):
         message = msg_plural(
             "%(n)s row has errors. Fix or remove it before you submit.",
             "%(n)s rows have errors. Fix or remove them before you submit.",
             invalid_count,
         )
         raise ValidationError([FieldError("list", message)])
-    columns = _fill_default_consent(_load_draft_columns(session, row), row.consent)
+    columns = _fill_default_consent(_load_draft_columns(session, works_list), works_list.consent)
     if not columns["title"]:
         raise ValidationError(
             [FieldError("list", msg("The list is empty. Upload a file or add works first."))]
         )
-    submission = _create_submission(session, act, row, columns)
-    remarks.carry_remarks_forward(session, row, submission)
+    submission = _create_submission(session, act, works_list, columns)
+    remarks.carry_remarks_forward(session, works_list, submission)
     log.append(
         session,
         act,
@@ -173,22 +181,22 @@ def submit_list(
     queue.enqueue_job(session, NOTIFY_CLAIMS_JOB, f"{NOTIFY_CLAIMS_JOB}:{submission.id}", payload, act.at)
     scope = {"campaign_id": campaign_id, "member_id": member_id}
     queue.enqueue_job(session, LIST_SUBMITTED_JOB, f"{LIST_SUBMITTED_JOB}:{submission.id}", scope, act.at)
-    return to_submission_view(submission, row.state)
+    return to_submission_view(submission, works_list.state)
 
 
 def _create_submission(
-    session: Session, act: Actor, row: WorksList, columns: Mapping[str, Sequence[Any]]
+    session: Session, act: Actor, works_list: WorksList, columns: Mapping[str, Sequence[Any]]
 ) -> Submission:
     last_number = session.scalar(
         sa.select(sa.func.max(Submission.number)).where(
-            Submission.campaign_id == row.campaign_id, Submission.member_id == row.member_id
+            Submission.campaign_id == works_list.campaign_id, Submission.member_id == works_list.member_id
         )
     )
     count = len(columns["title"])
     submission = Submission(
         id=new_id(),
-        campaign_id=row.campaign_id,
-        member_id=row.member_id,
+        campaign_id=works_list.campaign_id,
+        member_id=works_list.member_id,
         number=(last_number or 0) + 1,
         digest=_digest_columns(columns),
         count=count,
@@ -197,7 +205,7 @@ def _create_submission(
     )
     session.add(submission)
     session.flush()
-    _copy_draft_rows(session, submission, row)
+    _copy_draft_rows(session, submission, works_list)
     totals.store_submission_totals(session, submission.id)
     store_match_keys(session, submission, works_from_raw_rows(zip(*columns.values(), strict=True)))
     store_title_index(session, submission.id, columns)
@@ -214,22 +222,23 @@ def _create_submission(
     return submission
 
 
-def _copy_draft_rows(session: Session, submission: Submission, row: WorksList) -> None:
+def _copy_draft_rows(session: Session, submission: Submission, works_list: WorksList) -> None:
     """Copy the draft's rows, renumbered, and their search texts into the submission, within the database."""
     number = sa.func.row_number().over(order_by=DraftWork.number)
-    owner_id = sa.literal(submission.id, type_=SubmittedWork.__table__.columns["submission_id"].type)
-    consent = sa.func.coalesce(DraftWork.consent, row.consent.value)
+    submission_id = sa.literal(submission.id, type_=SubmittedWork.__table__.columns["submission_id"].type)
+    consent = sa.func.coalesce(DraftWork.consent, works_list.consent.value)
     values = [consent if name == "consent" else getattr(DraftWork, name) for name in STORED_COLUMNS]
-    in_list = DraftWork.list_id == row.id
+    in_list = DraftWork.list_id == works_list.id
     session.execute(
         sa.insert(SubmittedWork).from_select(
-            ["submission_id", "number", *STORED_COLUMNS], sa.select(owner_id, number, *values).where(in_list)
+            ["submission_id", "number", *STORED_COLUMNS],
+            sa.select(submission_id, number, *values).where(in_list),
         )
     )
     session.execute(
         sa.insert(SubmittedText).from_select(
             ["submission_id", "number", "text", "sorted_by"],
-            sa.select(owner_id, number, DraftWork.search, DraftWork.sorted_by).where(in_list),
+            sa.select(submission_id, number, DraftWork.search, DraftWork.sorted_by).where(in_list),
         )
     )
 
@@ -255,14 +264,15 @@ def list_submission_history(
     """Return a member's submissions, newest first. ``state`` is meaningful only for the first."""
     require_permission(act, Permission.works_read, member_id=member_id)
     campaigns.get_participant(session, campaign_id, member_id)
-    row = find_list(session, campaign_id, member_id)
+    works_list = find_list(session, campaign_id, member_id)
     rows = session.scalars(
         sa.select(Submission)
         .where(Submission.campaign_id == campaign_id, Submission.member_id == member_id)
         .order_by(Submission.number.desc())
     )
     return tuple(
-        to_submission_view(submission, row.state if row else ListState.submitted) for submission in rows
+        to_submission_view(submission, works_list.state if works_list else ListState.submitted)
+        for submission in rows
     )
 
 
@@ -296,7 +306,7 @@ def load_submitted_titles(session: Session, submission_ids: Collection[str]) -> 
 
 @db.cached_query
 def count_works_by_consent(session: Session, submission_id: str) -> Mapping[WorkListing, int]:
-    """Count a submission's works by consent, widest first. The caller checks access."""
+    """Count a submission's works by consent, most public first. The caller checks access."""
     counts: Counter[str | None] = Counter()
     for total in totals.get_submission_totals(session, (submission_id,)):
         counts[total.consent] += total.works
@@ -325,13 +335,14 @@ def get_submission_page(
     get_readable_submission(
         session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
     )
+    # A query with no letter or digit becomes one word with no forms, which matches nothing.
     terms = normalization.parse_search_query(search) or ((),) if search.strip() else ()
     matching = _select_numbers(submission_id, terms, kind, only)
     total = session.scalar(sa.select(sa.func.count()).select_from(matching.subquery())) or 0
     pages = max(1, -(-total // SUBMISSION_PAGE_SIZE))
     page = min(max(1, page), pages)
     order = works_order_by(SubmittedWork, SubmittedText.sorted_by, sort, descending=descending)
-    query = _select_numbers(submission_id, terms, kind, only, texts=sort == "title").order_by(*order)
+    query = _select_numbers(submission_id, terms, kind, only, join_texts=sort == "title").order_by(*order)
     numbers = session.scalars(
         query.limit(SUBMISSION_PAGE_SIZE).offset((page - 1) * SUBMISSION_PAGE_SIZE)
     ).all()
@@ -344,21 +355,26 @@ def get_submission_page(
 
 
 def _select_numbers(
-    submission_id: str, terms: SearchTerms, kind: str, only: Collection[int] | None, *, texts: bool = False
+    submission_id: str,
+    terms: SearchTerms,
+    kind: str,
+    only: Collection[int] | None,
+    *,
+    join_texts: bool = False,
 ) -> sa.Select[Any]:
-    """Select the numbers of the matching works. Join the search texts only for *terms*, or if *texts*."""
+    """Select the numbers of the matching works. Join the search texts if *terms* or *join_texts* is set."""
     query = sa.select(SubmittedWork.number).where(SubmittedWork.submission_id == submission_id)
     if kind:
         query = query.where(SubmittedWork.kind == kind)
     if only is not None:
         query = query.where(SubmittedWork.number.in_(only))
-    if terms or texts:
+    if terms or join_texts:
         query = query.where(
             SubmittedText.submission_id == submission_id, SubmittedText.number == SubmittedWork.number
         )
     if terms:
         query = query.where(db.search_condition(SubmittedText.text, terms))
-    return query if texts or not terms else query.where(primary_key_hint(SubmittedText))
+    return query if join_texts or not terms else query.where(primary_key_hint(SubmittedText))
 
 
 def get_submitted_rows(
