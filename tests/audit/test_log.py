@@ -263,16 +263,18 @@ def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(databa
 
 
 @pytest.mark.parametrize(
-    "during",
+    "interrupted_function",
     [
         "portal.audit.keys.LogKey.last",
         "portal.audit.log.get_latest_checkpoint",
         "portal.audit.integrity._count_problems",
     ],
 )
-def test_log_checks_pass_during_concurrent_appends_and_signing(database, key, monkeypatch, during):
+def test_log_checks_pass_during_concurrent_appends_and_signing(
+    database, key, monkeypatch, interrupted_function
+):
     """Start-up, ``/readyz`` and ``portal doctor`` check the log while the portal is running."""
-    original, checking_thread = pkgutil.resolve_name(during), threading.current_thread()
+    original, checking_thread = pkgutil.resolve_name(interrupted_function), threading.current_thread()
 
     def append_and_sign():
         db.run(add, ACT)
@@ -285,7 +287,7 @@ def test_log_checks_pass_during_concurrent_appends_and_signing(database, key, mo
         return original(*args)
 
     append_and_sign()
-    monkeypatch.setattr(during, interleaved)
+    monkeypatch.setattr(interrupted_function, interleaved)
     run_startup_check(key)
     assert check(key).problems == ()
 

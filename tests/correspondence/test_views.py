@@ -102,7 +102,7 @@ def test_response_form_needs_every_assessment_and_member_sees_them(
     assert "Rejected by recipient" in text
 
 
-def test_failed_delivery_page_shows_the_date_of_failure(app: Flask, scenario: CorrespondenceFixture) -> None:
+def test_failed_delivery_page_has_date_of_failure_label(app: Flask, scenario: CorrespondenceFixture) -> None:
     staff = client_with_new_seat(app, scenario.staff)
     delivery = submit(
         staff, f"/issues/{scenario.issue_id}/deliveries/new", channel="email", to_text="x"

@@ -121,6 +121,7 @@ def preview_digest(kept, duplicate):
 
 
 def test_stale_merge_form_is_redisplayed_with_current_preview(staff, pair):
+    """The ``twin`` field is the duplicate member, and ``shown`` the digest of the preview on the page."""
     target, duplicate = pair
     text = staff.post(
         f"/members/{target.id}/merge",

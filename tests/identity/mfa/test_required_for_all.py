@@ -96,6 +96,7 @@ def test_user_without_seat_is_not_prompted_for_second_factor(app):
     db.run(members.end_seat, make_system_actor(), seat_id=app.seat.id)
     browser = Browser(app)
     browser.post("/sign-in", email=EMAIL, password=PASSWORD)
+    # The redirect leads to the seat chooser instead of second-factor enrolment.
     assert browser.where("/search").startswith("/seats")
 
 

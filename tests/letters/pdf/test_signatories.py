@@ -86,12 +86,12 @@ def test_layout_4_signatory_list_is_frozen():
 @pytest.mark.integration
 @pytest.mark.slow
 def test_the_largest_letter_has_every_member_and_every_work():
-    """2,000 members; 100,000 works in the soak."""
-    each = 2_500 if SOAK else 5
+    """Of the 2,000 members, the first 40 list works: 100,000 in total in a soak run."""
+    works_per_member = 2_500 if SOAK else 5
     pdf_text = strip_whitespace(
-        extract_pdf_text(render_specimen_letter(2_000, ("en", "ja"), each=each), "-raw")
+        extract_pdf_text(render_specimen_letter(2_000, ("en", "ja"), each=works_per_member), "-raw")
     )
     assert [
         name for name, _, _ in make_specimen_members(2_000) if strip_whitespace(name) not in pdf_text
     ] == []
-    assert len(re.findall(r"硝子の港第\d+期", pdf_text)) == 40 * each
+    assert len(re.findall(r"硝子の港第\d+期", pdf_text)) == 40 * works_per_member

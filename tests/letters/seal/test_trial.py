@@ -29,7 +29,7 @@ def test_a_partial_chain_is_completed_and_can_be_stored(ca, supplied):
     assert stored.issuers_der == checked.issuers_der
 
 
-def test_the_root_is_taken_from_the_system_trust_store(ca, monkeypatch):
+def test_root_certificate_comes_from_system_trust_store_when_download_fails(ca, monkeypatch):
     ca.down = {".crt"}
     monkeypatch.setattr(chain, "_load_system_roots", lambda: (to_der(ca.root),))
     assert check_sealer(ca.load(ca.issuing), NOW).issuers_der[-1] == to_der(ca.root)

@@ -21,7 +21,7 @@ site, round_id = test_links.site, test_links.round_id  # the fixtures
 RECEIPT, OTHER = "This is your receipt.", "director@company.example"
 
 
-def ask_other(site, round_id, member=1):
+def request_second_signer(site, round_id, member=1):
     """Send a signature request to a second person, at `OTHER`."""
     target = {"round_id": round_id, "member_id": site.scenario.member_ids[member]}
     db.run(
@@ -52,7 +52,7 @@ def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
     scenario.publish()
-    ask_other(site, other_round_id := open_vote(site), 0)
+    request_second_signer(site, other_round_id := open_vote(site), 0)
     first = open_link(site)
     second = open_link(site, OTHER, beside=first).press("Approve and sign", title="Director")
     first = start_session(first)
@@ -70,7 +70,7 @@ def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site
 
 def test_parallel_code_sessions_keep_forms_and_receipts_per_company(site, round_id):
     request_signer(site, round_id)
-    ask_other(site, round_id)
+    request_second_signer(site, round_id)
     first = start_session(open_link(site))
     second = start_session(open_link(site, OTHER, beside=first), email=OTHER)
     receipt = first.press("Approve and sign", title="Counsel", naming="unnamed")
@@ -84,7 +84,7 @@ def test_parallel_code_sessions_keep_forms_and_receipts_per_company(site, round_
 def test_oldest_code_session_ends_when_cookie_limit_is_reached(site, round_id, monkeypatch):
     monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)
     request_signer(site, round_id)
-    ask_other(site, round_id)
+    request_second_signer(site, round_id)
     first = start_session(open_link(site))
     stolen = copy_cookie(site, first)
     start_session(open_link(site, OTHER, beside=first), email=OTHER)
@@ -93,18 +93,19 @@ def test_oldest_code_session_ends_when_cookie_limit_is_reached(site, round_id, m
 
 @pytest.mark.integration
 def test_code_session_survives_step_up_and_use_of_another_session(site, round_id):
+    """Two signers open sessions with emailed codes in one browser. The first can still open the receipt."""
     restore_step_up(site.app)
     request_signer(site, round_id)
-    ask_other(site, round_id)
+    request_second_signer(site, round_id)
     first = start_session(open_link(site))
     second = start_session(open_link(site, OTHER, beside=first), email=OTHER)
 
-    def age_codes(session, _act):
+    def backdate_code_entry(session, _act):
         at = (datetime.now(UTC) - timedelta(minutes=20)).isoformat()
         for row in session.scalars(sa.select(SignInSession)):
             row.factors = [factor | {"at": at} for factor in row.factors]
 
-    db.run(age_codes, site.scenario.staff)
+    db.run(backdate_code_entry, site.scenario.staff)
     step_up_page = first.press("Approve and sign", title="Counsel")
     receipt = step_up_page.press("Approve and sign", code=read_secrets("signoffs/code")[-1]["code"])
     second.press("Decline")
