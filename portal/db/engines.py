@@ -6,6 +6,7 @@ import fcntl
 import math
 import os
 import select
+import sqlite3
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
@@ -13,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import unquote
+from weakref import WeakSet
 
 import sqlalchemy as sa
 from sqlalchemy import event
@@ -119,6 +121,28 @@ def _queue_for_write_lock(folder: Path, connection: Any) -> Iterator[None]:
         yield
 
 
+class _SqliteConnection(sqlite3.Connection):
+    """A connection that tracks its cursors, so that it can be reset when it returns to the pool."""
+
+    def __init__(self, *args: Any, **kw: Any) -> None:
+        super().__init__(*args, **kw)
+        self._cursors: WeakSet[sqlite3.Cursor] = WeakSet()
+
+    def cursor(self, *args: Any, **kw: Any) -> Any:
+        cursor = super().cursor(*args, **kw)
+        self._cursors.add(cursor)
+        return cursor
+
+    def reset(self) -> None:
+        """Release the snapshot and locks that remain after SQLAlchemy has ended the transaction."""
+        # A cursor with unread rows keeps its snapshot, even after a rollback. Later reads would be stale.
+        for cursor in list(self._cursors):
+            cursor.close()
+        # SQLite may leave a transaction open after a failed COMMIT, and could then never start another.
+        if self.in_transaction:
+            self.rollback()
+
+
 class Database:
     """A database with two engines, *write* and *read*.
 
@@ -155,7 +179,8 @@ class Database:
         return unquote(url.difference_update_query(secrets).render_as_string(hide_password=True))
 
     def _sqlite_engine(self, *, read_only: bool) -> Engine:
-        engine = sa.create_engine(self.url, connect_args={"timeout": _SQLITE_BUSY_TIMEOUT}, **_POOL_OPTIONS)
+        connect_args = {"timeout": _SQLITE_BUSY_TIMEOUT, "factory": _SqliteConnection}
+        engine = sa.create_engine(self.url, connect_args=connect_args, **_POOL_OPTIONS)
         folder = Path(engine.url.database or "").parent
 
         @event.listens_for(engine, "connect")
@@ -176,10 +201,8 @@ class Database:
 
         @event.listens_for(engine, "checkin")
         def _on_checkin(connection: Any, _record: ConnectionPoolEntry) -> None:
-            # SQLite may leave a transaction open after a failed COMMIT, while SQLAlchemy considers it ended.
-            # Without a rollback, this connection could not start another until the portal is restarted.
-            if connection is not None and connection.in_transaction:
-                connection.rollback()
+            if connection is not None:
+                connection.reset()
 
         return engine
 

@@ -279,3 +279,12 @@ def test_busy_timeouts_of_queued_sqlite_writers_do_not_accumulate(two_nodes):
     assert 1.9 < min(seconds) <= max(seconds) < 6
     with others.write.begin() as connection:
         assert connection.exec_driver_sql("PRAGMA busy_timeout").scalar() == 2_000
+
+
+def test_unread_result_does_not_keep_later_reads_on_an_old_snapshot(things):
+    """An exception's traceback can keep such a result alive after its connection has returned to the pool."""
+    run(add, name="a")
+    run(add, name="b")
+    _unread = read(lambda session, _act: session.execute(sa.select(Thing.name)))
+    run(add, name="c")
+    assert read(list_names) == ["a", "b", "c"]
