@@ -217,8 +217,9 @@ def _find_title(head: Sequence[Passage], known: Mapping[int, Part], has_salutati
         candidates = [*titles, *phrases, *(n for n in styled if n == len(head) - 1 or head[n].kind is None)]
     else:
         title_like = [n for n in phrases if conventions.TITLE.match(head[n].line)]
+        follows_address = any(conventions.ADDRESSED.match(head[n].line) for n in unassigned[:1])
         candidates = [
-            *(n for n in titles if n in unassigned[:1]),
+            *(n for n in titles if follows_address or n in unassigned[:1]),
             *title_like,
             *(n for n in unassigned[:1] if n in styled or (known and n in phrases)),
         ]

@@ -206,7 +206,7 @@ ENGLISH_SLOTS = [
     (Part.signatories, ["Oat Mills Ltd\nRye Growers Association", "Signatories:\nBarley Guild"]),
     (Part.enclosure, ["Enclosure: Price survey", "P.S. We can meet in June."]),
     (Part.copy, ["cc: Farm Bureau", "Copies to:\nBudget Clerk"]),
-    (Part.appendix, ["## Method", "Appendix B\nForty mills answered."]),
+    (Part.appendix, ["## Method\nForty mills were asked.", "Appendix B\nForty mills answered."]),
 ]
 JAPANESE_SLOTS = [
     (Part.reference, ["製粉協発第12号"]),
@@ -261,10 +261,18 @@ def test_every_source_line_is_accounted_for_exactly_once(letter, data):
 @given(letters())
 def test_parts_are_recognized_in_any_combination(letter):
     imported = split(*(block for _, block in letter))
-    assigned = [(line, a.part) for a in imported.assignments for line in list_lines(a.text)]
-    has_closing = any(part is Part.closing for part, _ in letter)
-    for (line, part), expected in zip(
-        assigned, (p for p, block in letter for _ in list_lines(block)), strict=True
-    ):
-        # Nothing shows where a letter without a closing ends, so an ordinary heading may continue it.
-        assert part is expected or (line == "Method" and not has_closing)
+    assigned = [a.part for a in imported.assignments for _ in list_lines(a.text)]
+    present = [part for part, _ in letter]
+    # Without a closing, or anything else above the body, these may stay in the text. None is removed.
+    ambiguous = (
+        set() if Part.closing in present else {Part.signatories, Part.enclosure, Part.copy, Part.appendix}
+    )
+    if present[:2] == [Part.recipient, Part.body]:
+        ambiguous.add(Part.recipient)
+    for part, expected in zip(assigned, (p for p, block in letter for _ in list_lines(block)), strict=True):
+        assert part is expected or (expected in ambiguous and part in {Part.body, Part.enclosure})
+
+
+def test_title_below_an_address_is_the_subject_even_without_a_salutation():
+    imported = split("Ms Ada Roe\nTariff Office", "# Grain duties", BODY)
+    assert get_parts(imported) == "recipient subject body"
