@@ -30,6 +30,10 @@ SEPARATELY_COMMITTED = {
     "throttle": "attempts are counted before they are checked",
 }
 """Tables that are written in a separate transaction, with the reason."""
+LEFT_TO_THE_WORKER = {
+    "letters.countersign_and_issue": {"letter_edition", "message"},
+}
+"""Tables that a form writes in a later transaction. If that fails, a job from the first one writes them."""
 MAX_STATEMENTS = 2_000
 """More statements than this in one request mean an endless loop."""
 
@@ -130,6 +134,8 @@ def fail_each(
                 results.violations.append(f"{name}: does not succeed without a failure")
             return
         results.failed += 1
+        if "job" in changed:
+            changed |= LEFT_TO_THE_WORKER.get(name, set())
         results.violations += [
             f"{name}, {nth}. {statement}: {problem}"
             for problem in find_response_problems(response, changed, expected, crash)
