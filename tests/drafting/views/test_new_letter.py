@@ -51,7 +51,7 @@ def start(staff, scenario, /, **data):
     return response
 
 
-def read_working_copy_texts(scenario):
+def read_texts(scenario):
     """Return the working copy's source text by language."""
     copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     return {code: text.text for code, text in copy.items()}
@@ -65,33 +65,30 @@ def edit(staff, scenario, **data):
 def test_a_pasted_letter_opens_in_the_editor_with_its_notices(staff, scenario):
     html = staff.get(start(staff, scenario, text=GERMAN).location).text
     assert "Musterweg 1" in text_of(page(html)).partition("Some content was changed or removed")[2]
-    assert list(read_working_copy_texts(scenario)) == ["de"]
+    assert list(read_texts(scenario)) == ["de"]
     assert "{#" not in html
     scenario.publish()
     assert "Musterweg" not in staff.get(f"/drafts/{scenario.letter_id}/edit").text
 
 
 def test_word_import_and_copy_reproduce_the_letter(staff, scenario, imported_revision):
-    expected = read_working_copy_texts(scenario)
+    expected = read_texts(scenario)
     assert start(staff, scenario, copy=imported_revision.letter_id).status_code == 303
-    assert (read_working_copy_texts(scenario), scenario.letter_id != imported_revision.letter_id) == (
-        expected,
-        True,
-    )
+    assert (read_texts(scenario), scenario.letter_id != imported_revision.letter_id) == (expected, True)
     assert (
         start(
             staff, scenario, file=(io.BytesIO(export_to_word(imported_revision.document)), "a.docx")
         ).status_code
         == 303
     )
-    assert read_working_copy_texts(scenario) == expected
+    assert read_texts(scenario) == expected
 
 
 def test_template_or_paste_option_overrides_preselected_letter_to_copy(staff, scenario):
     earlier = scenario.letter_id
     assert "/brief" in start(staff, scenario, start="template", copy=earlier).location
     start(staff, scenario, start="paste", text=GERMAN[GERMAN.index("**Betreff") :], copy=earlier)
-    assert list(read_working_copy_texts(scenario)) == ["de"]
+    assert list(read_texts(scenario)) == ["de"]
 
 
 @pytest.mark.parametrize("data", [{}, {"text": "Mine.", "file": b"Theirs."}], ids=["neither", "both"])
@@ -102,12 +99,12 @@ def test_new_letter_requires_exactly_one_of_text_and_file(staff, scenario, data)
 
 
 def test_imported_file_replaces_draft_only_when_saved(staff, scenario, imported_revision):
-    before = read_working_copy_texts(scenario)
+    before = read_texts(scenario)
     damaged = edit(staff, scenario, file=(io.BytesIO(b"PK\3\4"), "a.docx"), **{"import": "yes"})
     assert (damaged.status_code, "damaged" in damaged.text) == (422, True)
     data = export_to_word(import_document(ENGLISH.replace("January", "March")))
     preview = edit(staff, scenario, file=(io.BytesIO(data), "a.docx"), **{"import": "yes"})
-    assert read_working_copy_texts(scenario) == before
+    assert read_texts(scenario) == before
     response = staff.post(
         f"/drafts/{scenario.letter_id}/edit", data={**get_form_fields(preview.text), "publish": "yes"}
     )
@@ -116,7 +113,7 @@ def test_imported_file_replaces_draft_only_when_saved(staff, scenario, imported_
 
 def test_the_editor_keeps_hidden_section_ids_and_the_digest(staff, scenario):
     published = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
-    document = source_to_json(read_working_copy_texts(scenario)["en"], EditorMode.letter)
+    document = source_to_json(read_texts(scenario)["en"], EditorMode.letter)
     edit(staff, scenario, text_en_document=json.dumps(document))
     assert (
         db.read(working_copy.parse_working_copy, scenario.staff, letter_id=scenario.letter_id).digest
@@ -124,15 +121,15 @@ def test_the_editor_keeps_hidden_section_ids_and_the_digest(staff, scenario):
     )
     heading = get_section_heading("standing", "en")
     edit(staff, scenario, text_en_document=json.dumps(document).replace(heading, "A new heading"))
-    assert "## A new heading {#standing}" in read_working_copy_texts(scenario)["en"]
+    assert "## A new heading {#standing}" in read_texts(scenario)["en"]
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("document", ["{", "[]", '{"content": [{"type": "list"}, 1]}', "[" * 5_000])
 def test_a_malformed_editor_document_changes_nothing(staff, scenario, document):
-    before = read_working_copy_texts(scenario)
+    before = read_texts(scenario)
     assert edit(staff, scenario, text_en_document=document).status_code == 422
-    assert read_working_copy_texts(scenario) == before
+    assert read_texts(scenario) == before
 
 
 def test_editor_error_message_quotes_the_passage(staff, scenario):
@@ -145,7 +142,7 @@ def test_editor_error_message_quotes_the_passage(staff, scenario):
 @pytest.mark.integration
 def test_translation_can_differ_in_structure_and_be_removed(staff, scenario, imported_revision):
     edit(staff, scenario, languages="yes", translation="ja")
-    assert read_working_copy_texts(scenario)["ja"] == read_working_copy_texts(scenario)["en"]
+    assert read_texts(scenario)["ja"] == read_texts(scenario)["en"]
     edit(staff, scenario, text_ja="# 港湾使用料\n\n延期をお願いいたします。")
     revision = scenario.publish()
     ((section_id, block_id),) = [(s.id, b.id) for s in revision.document.sections["ja"] for b in s.blocks]
@@ -206,7 +203,7 @@ def test_proposals_on_identical_table_cells_change_the_right_cell(scenario, impo
     )
     for proposal in created:
         db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
-    assert "| North | No | 12% |\n| South | Yes, mostly | 30% |" in read_working_copy_texts(scenario)["en"]
+    assert "| North | No | 12% |\n| South | Yes, mostly | 30% |" in read_texts(scenario)["en"]
 
 
 def test_proposed_list_item_is_inserted_after_sub_items(staff, scenario, imported_revision):
@@ -228,6 +225,4 @@ def test_proposed_list_item_is_inserted_after_sub_items(staff, scenario, importe
         3,
         4,
     ]
-    assert read_working_copy_texts(scenario)["en"].index("fishing boats") < read_working_copy_texts(scenario)[
-        "en"
-    ].index("3. Wait.")
+    assert read_texts(scenario)["en"].index("fishing boats") < read_texts(scenario)["en"].index("3. Wait.")

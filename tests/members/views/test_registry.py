@@ -342,9 +342,7 @@ def test_correcting_invitation_address_revokes_old_link_and_sends_new_one(staff,
     (old_token,) = read_invitation_tokens(tmp_path / "outbox")
     (invitation,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{invitation.id}/address"
-    assert "not the one this invitation was sent to" in staff.post(
-        path, 422, email="X@mizuki.example", name=""
-    )
+    assert "Enter a different email address." in staff.post(path, 422, email="X@mizuki.example", name="")
     assert "not a valid email address" in staff.post(path, 422, email="nobody", name="")
     staff.post(path, email="aya@mizuki.example", name="水城 彩")
     anonymous.get(f"/invitation/{old_token}")
