@@ -45,7 +45,9 @@ def test_schedule_formulas_are_escaped_only_from_layout_5(monkeypatch, layout, e
 def test_every_schedule_column_is_escaped_reversibly(text):
     row = ScheduleRow(1, (text,), (text,), text, text, text, text, None, (text,), (text,))
     data = write_schedule([row], escaped=True)
-    assert not any(cell.lstrip().startswith(tuple("=+-@＝")) for cell in read_cells(data)[0])
+    cells = read_cells(data)[0]
+    assert not any(cell.startswith(tuple("\t\r\n")) for cell in cells)
+    assert not any(cell.lstrip(" \u3000").startswith(tuple("=+-@＝")) for cell in cells)
     assert read_schedule(data, escaped=True) == (row,)
 
 

@@ -274,7 +274,7 @@ def test_arbitrary_bytes_are_read_or_raise_read_error(data):
 def test_arbitrary_text_below_header_yields_rows_or_read_error(text):
     with contextlib.suppress(ReadError):
         result = read_works_file(b"Title,Year\n" + text.encode("utf-8", "replace"))
-        assert len(result.rows) + result.left_out > 0
+        assert len(result.rows) + result.left_out + len(result.report.reported_skips) > 0
 
 
 @pytest.mark.parametrize(

@@ -71,6 +71,7 @@ def web_scenario(app: Flask) -> Iterator[WorksScenario]:
 _letters = st.text("霧の灯A é1=+'-&.", min_size=1, max_size=12).map(lambda text: " ".join(text.split()))
 texts = _letters.filter(bool)
 maybe = st.just("") | texts
+names = texts.filter(lambda text: any(map(str.isalnum, text)))  # Symbols alone, such as "-", mean "none".
 shares = st.sampled_from([Fraction(1, 2), Fraction(1, 3), Fraction(1, 8), Fraction(1, 1000)])
 codes = st.lists(st.sampled_from(["FR", "JP", "KR"]), unique=True).map(lambda some: tuple(sorted(some)))
 days = st.sampled_from(["", "2012", "2012-04", "2012-04-13"])
@@ -80,13 +81,13 @@ work_rows = st.builds(
     published=days,
     identifiers=st.sampled_from([(), (parse_identifier("isbn", "9784088725093"), parse_identifier("doi", "10.1000/x"))]),
     co_owners=st.lists(
-        st.builds(CoOwner, texts, st.none() | st.just(Fraction(1, 8)), st.none() | st.booleans()),
+        st.builds(CoOwner, names, st.none() | st.just(Fraction(1, 8)), st.none() | st.booleans()),
         max_size=3, unique_by=lambda one: one.name,
     ).map(tuple),
     url=st.sampled_from(["", "https://c.example/1"]), code=maybe, consent=st.none() | st.sampled_from(WorkListing),
     territories=codes | st.just(("001",)),
     other_titles=st.lists(
-        st.builds(OtherTitle, texts, st.none() | st.sampled_from(TitleType), st.sampled_from(["", "en", "ja-Hira"])),
+        st.builds(OtherTitle, names, st.none() | st.sampled_from(TitleType), st.sampled_from(["", "en", "ja-Hira"])),
         max_size=3, unique=True,
     ).map(tuple),
     origin=codes, role=st.none() | st.sampled_from(HolderRole),
