@@ -172,34 +172,34 @@ def parse_identifier(scheme: IdentifierScheme | str, text: str) -> Identifier:
     return _parse_bare_identifier(scheme, extract_identifier(scheme, text))
 
 
-def _parse_bare_identifier(scheme: IdentifierScheme, bare: str) -> Identifier:
-    """Parse the output of `extract_identifier`."""
-    if len(bare) > 300:
-        raise _format_error(scheme, bare[:40] + "…")
-    if is_scientific_notation(bare):
+def _parse_bare_identifier(scheme: IdentifierScheme, plain: str) -> Identifier:
+    """Parse the output of `extract_identifier`. Earlier releases exposed this function and its parameters."""
+    if len(plain) > 300:
+        raise _format_error(scheme, plain[:40] + "…")
+    if is_scientific_notation(plain):
         raise InvalidIdentifierError(
             msg(
                 "Your spreadsheet has shortened this number to “%(text)s”. Format the column as text "
                 "and re-enter the number.",
-                text=bare,
+                text=plain,
             )
         )
     try:
-        return _PARSERS[scheme](scheme, bare)
+        return _PARSERS[scheme](scheme, plain)
     except InvalidChecksum as error:
-        raise _checksum_error(scheme, bare) from error
+        raise _checksum_error(scheme, plain) from error
     except InvalidLength as error:
         raise InvalidIdentifierError(
             msg(
                 "“%(text)s” is the wrong length for the %(scheme)s format.",
-                text=bare,
+                text=plain,
                 scheme=SCHEME_NAMES[scheme],
             )
         ) from error
     except InvalidIdentifierError:
         raise
     except (ValidationError, ValueError) as error:
-        raise _format_error(scheme, bare) from error
+        raise _format_error(scheme, plain) from error
 
 
 def parse_prefixed_identifier(text: str) -> Identifier:
