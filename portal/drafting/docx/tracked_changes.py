@@ -279,7 +279,7 @@ def _iter_footnote_changes(passage: DocxPassage, step: CharEdit) -> Iterator[tup
     """Yield the changes within a footnote whose reference mark was kept."""
     assert step.char is not None
     assert step.char.note is not None
-    chars, note_chars = step.char.note, step.note or ()
+    chars, note_chars = _strip_chars(step.char.note), step.note or ()
     old_chars = [item for item in note_chars if item.state is not ChangeState.added]
     if "".join(item.text for item in old_chars).strip() == "".join(item.text for item in chars):
         originals = iter(chars)
@@ -293,7 +293,7 @@ def _iter_footnote_changes(passage: DocxPassage, step: CharEdit) -> Iterator[tup
         steps = diff_char_edits(
             chars, [item for item in note_chars if item.state is not ChangeState.gone], UNKNOWN_AUTHOR
         )
-    if get_footnote_text(step):
+    if get_footnote_text(step) or not chars:
         yield from _iter_changes(passage, _trim_edits(steps), MarkupMode.inside)
     else:
         author = find_author(note_chars) or UNKNOWN_AUTHOR
@@ -301,6 +301,12 @@ def _iter_footnote_changes(passage: DocxPassage, step: CharEdit) -> Iterator[tup
         assert start is not None
         assert end is not None
         yield TextChange(ChangeKind.reword, passage.place, start, end, ""), author
+
+
+def _strip_chars(chars: Sequence[SourceChar]) -> Sequence[SourceChar]:
+    """Return *chars* without leading and trailing whitespace, which a footnote does not show."""
+    visible = [index for index, char in enumerate(chars) if not char.text.isspace()]
+    return chars[visible[0] : visible[-1] + 1] if visible else ()
 
 
 def _iter_candidates(

@@ -4,6 +4,7 @@ import io
 import zipfile
 from datetime import date
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from lxml import etree
@@ -14,11 +15,12 @@ from portal.drafting.docx.structure import (
     list_docx_passages,
     map_source_chars,
 )
+from portal.drafting.docx.tracked_changes import apply_to_source
 from portal.drafting.text import markup
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.inline import parse_inline
 from portal.drafting.text.markup import Span, SpanKind
-from tests.drafting.docx.word_editor import WordSimulator, qualify_name, read_part
+from tests.drafting.docx.word_editor import WordSimulator, qualify_name, read_part, repack_docx
 from tests.drafting.docx.word_letter import (
     LETTER,
     apply_imported_changes,
@@ -121,15 +123,8 @@ def test_word_export_identifies_revision_and_enables_track_changes():
         assert "NUMPAGES" in header
 
 
-SPAN = st.one_of(
-    st.builds(
-        Span, st.just(SpanKind.words), st.text(st.sampled_from("ab \\*^[]。会"), min_size=1, max_size=8)
-    ),
-    st.builds(
-        Span,
-        st.sampled_from([SpanKind.emphasis, SpanKind.note]),
-        st.text(st.sampled_from("ab\\*^[]。会"), min_size=1, max_size=8),
-    ),
+SPAN = st.builds(
+    Span, st.sampled_from(SpanKind), st.text(st.sampled_from("ab \\*^[]。会"), min_size=1, max_size=8)
 )
 
 
@@ -148,13 +143,32 @@ def test_every_character_maps_to_its_source_offsets(source):
             assert source[inner.start : inner.end] in {inner.text, f"\\{inner.text}"}
 
 
+def make_letter_with(source):
+    block = Block("d1", BlockKind.demand, source, 1, date(2026, 12, 18))
+    section = replace(LETTER.sections["en"][0], blocks=(block,))
+    return replace(LETTER, languages=("en",), subject={"en": "Request"}, sections={"en": (section,)})
+
+
 @given(st.lists(SPAN, min_size=1, max_size=6))
 def test_unedited_export_of_any_paragraph_imports_without_changes(spans):
     source = markup.spans_to_source(tuple(spans)).strip()
     if not markup.strip_markup(source).strip():
         return
-    block = Block("d1", BlockKind.demand, source, 1, date(2026, 12, 18))
-    section = replace(LETTER.sections["en"][0], blocks=(block,))
-    document = replace(LETTER, languages=("en",), subject={"en": "Request"}, sections={"en": (section,)})
+    document = make_letter_with(source)
     result = import_letter(export_letter(document), document)
     assert (result.changes, result.unplaced) == ((), ())
+
+
+@pytest.mark.parametrize("note", [" See Annex A.", "See Annex A. ", "\u3000別紙参照 ", " "])
+def test_spaces_around_a_footnote_are_not_imported_as_changes(note):
+    document = make_letter_with(f"Stop copying.^[{note}]")
+    assert import_letter(export_letter(document), document).changes == ()
+
+
+def test_edit_in_a_footnote_with_spaces_around_it_changes_only_the_edited_text():
+    source = "Stop copying.^[ See Annex A. ]"
+    document = make_letter_with(source)
+    file = export_letter(document)
+    notes = read_part(file, "word/footnotes.xml").decode().replace("Annex A", "Annex B")
+    (imported,) = import_letter(repack_docx(file, {"word/footnotes.xml": notes}), document).changes
+    assert apply_to_source(source, imported.change) == "Stop copying.^[ See Annex B. ]"
