@@ -10,6 +10,7 @@ the letter rather than its archival copy.
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import io
 import logging
 from collections.abc import Sequence
@@ -134,7 +135,7 @@ def contains_seal_status(pdf: bytes) -> bool:
     reader: Any = PdfFileReader(io.BytesIO(pdf))
     certificate = reader.embedded_signatures[0].signer_cert
     return any(
-        response["cert_id"]["serial_number"].native == certificate.serial_number
+        _identifies(response["cert_id"], certificate)
         for der in _read_security_store(reader, "/OCSPs")
         for response in ocsp.OCSPResponse.load(der).response_data["responses"]
     ) or (
@@ -144,6 +145,14 @@ def contains_seal_status(pdf: bytes) -> bool:
             for der in _read_security_store(reader, "/CRLs")
         )
     )
+
+
+def _identifies(cert_id: Any, certificate: Any) -> bool:
+    """Return True if an OCSP CertID names *certificate*. A serial number is unique only for its issuer."""
+    if cert_id["serial_number"].native != certificate.serial_number:
+        return False
+    issuer_hash = hashlib.new(cert_id["hash_algorithm"]["algorithm"].native, certificate.issuer.dump())
+    return bool(cert_id["issuer_name_hash"].native == issuer_hash.digest())
 
 
 def _read_security_store(reader: Any, key: str) -> list[bytes]:

@@ -49,7 +49,7 @@ class TwoTierCa:
         self.server.shutdown()
         self.server.server_close()
 
-    def issue(self, name, issuer, *, is_ca=False, start=None, key=None, can_sign=True):
+    def issue(self, name, issuer, *, is_ca=False, start=None, key=None, can_sign=True, serial_number=None):
         now, signs = datetime.now(UTC), can_sign and not is_ca
         usage = x509.KeyUsage(signs, signs, not can_sign, False, False, is_ca, is_ca, False, False)
         builder = (
@@ -57,7 +57,7 @@ class TwoTierCa:
                 make_x509_name(issuer),
                 make_x509_name(name),
                 (key or self.keys[name]).public_key(),
-                x509.random_serial_number(),
+                serial_number or x509.random_serial_number(),
                 start or now - YEARS,
                 now + YEARS,
             )

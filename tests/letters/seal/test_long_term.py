@@ -5,6 +5,8 @@ from dataclasses import make_dataclass, replace
 
 import pytest
 from asn1crypto import x509 as asn1_x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.x509 import ocsp
 from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.reader import PdfFileReader
 from pyhanko.sign.validation import DocumentSecurityStore, validate_pdf_signature
@@ -21,7 +23,7 @@ from portal.letters.seal.long_term import (
     contains_seal_status,
     create_archival_pdf,
 )
-from portal.letters.seal.revocation import embed_statuses
+from portal.letters.seal.revocation import CertificateStatus, embed_statuses
 from portal.letters.seal.signer import SealKeyError, seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority
 from portal.letters.verification import service as verification
@@ -119,6 +121,23 @@ def test_registered_revocation_claim_is_dropped_if_the_file_lacks_seal_status(ca
     assert not verification._confirm_copy_status(entry, seal(page, ca.load(), authority)).copy.revocation
     ca.down = set()
     assert verification._confirm_copy_status(entry, seal(page, ca.load(), authority)).copy.revocation
+
+
+@pytest.mark.parametrize(("issuer", "is_seal_status"), [("issuing", True), ("root", False)])
+def test_ocsp_response_counts_only_if_it_names_the_seals_issuer(ca, page, issuer, is_seal_status):
+    """Two authorities may use the same serial number."""
+    namesake = ca.issue("seal", issuer, serial_number=ca.seal.serial_number)
+    response = (
+        ocsp.OCSPResponseBuilder()
+        .add_response(
+            namesake, ca.certificates[issuer], hashes.SHA256(), ocsp.OCSPCertStatus.GOOD, AT, None, None, None
+        )
+        .responder_id(ocsp.OCSPResponderEncoding.HASH, ca.certificates[issuer])
+        .sign(ca.keys[issuer], hashes.SHA256())
+    )
+    status = CertificateStatus((to_der(namesake),), (to_der(response),))
+    letter = seal_pdf(page, ca.load(), reason="x", at=AT, statuses=[status])
+    assert contains_seal_status(letter) == is_seal_status
 
 
 def _add_unlisted_stream(writer, _store):
