@@ -75,6 +75,9 @@ class _Session(socketserver.BaseRequestHandler):
     def answer(self, line):
         relay, (verb, _, argument) = self.server, line.partition(" ")
         verb = verb.upper()
+        if verb in {"MAIL", "RCPT"}:  # FROM: and TO: are case-insensitive (RFC 5321 §2.4).
+            keyword, _, path = argument.partition(":")
+            argument = f"{keyword.upper()}:{path}"
         relay.commands.append(f"{verb} {argument}")
         if verb == "AUTH":
             relay.credentials.append(b64decode(argument.split()[1]).decode())
