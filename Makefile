@@ -23,31 +23,36 @@ define install
 	  $(BIN)/python -m pip install -q --disable-pip-version-check --require-hashes -r $(1); fi
 endef
 
+# Each set of packages includes the one before it: .run adds the extras, and .dev the development tools.
+$(VENV)/.base: requirements-base.txt | $(BIN)/python
+	$(call install,requirements-base.txt)
+	@touch $@
+
 $(VENV)/.run: requirements.txt | $(BIN)/python
 	$(call install,requirements.txt)
-	@touch $@
+	@touch $@ $(VENV)/.base
 
 $(VENV)/.dev: requirements-dev.txt | $(BIN)/python
 	$(call install,requirements-dev.txt)
-	@touch $@ $(VENV)/.run
+	@touch $@ $(VENV)/.run $(VENV)/.base
 
 # An editable install of the checkout, which provides the rensho command.
-$(RENSHO): pyproject.toml requirements-build.txt | $(VENV)/.run
+$(RENSHO): pyproject.toml requirements-build.txt | $(VENV)/.base
 	$(call install,requirements-build.txt)
 	@if command -v uv >/dev/null 2>&1; then uv pip install -q --python $(BIN)/python $(EDITABLE); else \
 	  $(BIN)/python -m pip install -q --disable-pip-version-check $(EDITABLE); fi
 	@touch $@
 
 CATALOGUES := $(patsubst %.po,%.mo,$(wildcard portal/translations/*/LC_MESSAGES/messages.po))
-%.mo: %.po | $(VENV)/.run
+%.mo: %.po | $(VENV)/.base
 	@$(BIN)/pybabel -q compile -l $(notdir $(patsubst %/LC_MESSAGES/,%,$(dir $<))) -i $< -o $@
 
 .PHONY: run
-run: install ## start the demo on http://localhost:8000
+run: $(VENV)/.base $(RENSHO) $(CATALOGUES) ## start the demo on http://localhost:8000
 	@$(RENSHO) demo
 
 .PHONY: install
-install: $(VENV)/.run $(RENSHO) $(CATALOGUES) ## install the pinned packages and the rensho command into .venv
+install: $(VENV)/.run $(RENSHO) $(CATALOGUES) ## install the pinned packages, with all extras, and the rensho command into .venv
 
 PYTEST = $(BIN)/python -m pytest -q -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder $(if $(SEED),--randomly-seed=$(SEED))
 
@@ -175,7 +180,8 @@ audit: $(VENV)/.audit ## check the pinned packages for vulnerabilities (queries 
 	@echo "out/sbom.json lists the packages."
 	@$(VENV)/audit/bin/pip-audit --strict --disable-pip --require-hashes --progress-spinner off -r requirements.txt || { echo "NOT CLEAN: see above. Either a package has a known vulnerability, or the advisories could not be fetched and nothing was audited."; exit 1; }
 
-ASVS ?= ../shared/data/asvs/asvs-5.0.0-en.csv
+RENSHO_TEST_DATA ?= ../shared/data
+ASVS ?= $(RENSHO_TEST_DATA)/asvs/asvs-5.0.0-en.csv
 .PHONY: asvs
 asvs: $(VENV)/.dev ## report coverage of OWASP ASVS 5.0 levels 1 and 2 [ASVS=…csv]
 	@$(BIN)/python -m tools.asvs "$(ASVS)"
@@ -193,6 +199,7 @@ LOCK = uv pip compile -q $(UPGRADE) --universal --python-version 3.11 --generate
 .PHONY: lock
 lock: ## pin the newest dependencies, or with UPGRADE= only the added ones (needs uv)
 	@$(LOCK) pyproject.toml --all-extras -o requirements.txt
+	@$(LOCK) pyproject.toml -c requirements.txt -o requirements-base.txt
 	@$(LOCK) --group build -c requirements.txt -o requirements-build.txt
 	@$(LOCK) pyproject.toml --all-extras --group dev -o requirements-dev.txt
 	@$(LOCK) --group audit -o requirements-audit.txt
