@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 import sqlalchemy as sa
@@ -17,8 +18,10 @@ from portal.lib.storage.backend import StorageUnavailableError
 from portal.lib.storage.store import FileStore
 
 _DIGEST: Final = re.compile(r"sha256:[0-9a-f]{64}")
-_JSON_FILE_REFERENCE: Final = re.compile(r'"(?:file|sha256)"\s*:\s*"(sha256:[0-9a-f]{64})"')
-"""A file reference in JSON: an image, an exhibit or a proof."""
+_FILE_KEYS: Final = frozenset({"file", "sha256"})
+"""The JSON keys that refer to a stored file: an image, an exhibit or a proof."""
+_CITATION_KEYS: Final = frozenset({"published_list"})
+"""The JSON keys of objects that give the digest of a file that is not retained."""
 
 
 def iter_file_columns(where: Mapping[str, str]) -> Iterator[sa.Column[object]]:
@@ -29,13 +32,14 @@ def iter_file_columns(where: Mapping[str, str]) -> Iterator[sa.Column[object]]:
 
 def list_referenced_digests(session: Session, _act: Actor, *, where: Mapping[str, str]) -> frozenset[str]:
     """Return every digest in the columns marked with *where*. In JSON, some are of texts, not files."""
-    return frozenset(_scan_columns(session, iter_file_columns(where), _DIGEST))
+    return frozenset(_scan_columns(session, iter_file_columns(where), _DIGEST.findall))
 
 
 def list_required_digests(session: Session) -> frozenset[str]:
     """Return the digests of the files that must exist, from digest columns and JSON file references."""
     in_json = (column for column in iter_file_columns(db.PERMANENT_FILES) if isinstance(column.type, db.Json))
-    return list_column_digests(session).union(_scan_columns(session, in_json, _JSON_FILE_REFERENCE))
+    references = _scan_columns(session, in_json, lambda text: _iter_file_references(json.loads(text)))
+    return list_column_digests(session).union(references)
 
 
 def list_column_digests(session: Session) -> frozenset[str]:
@@ -43,16 +47,28 @@ def list_column_digests(session: Session) -> frozenset[str]:
     digest_columns = (
         column for column in iter_file_columns(db.PERMANENT_FILES) if not isinstance(column.type, db.Json)
     )
-    return frozenset(_scan_columns(session, digest_columns, _DIGEST))
+    return frozenset(_scan_columns(session, digest_columns, _DIGEST.findall))
 
 
 def _scan_columns(
-    session: Session, file_columns: Iterable[sa.Column[object]], pattern: re.Pattern[str]
+    session: Session, file_columns: Iterable[sa.Column[object]], find: Callable[[str], Iterable[str]]
 ) -> Iterator[str]:
     for column in file_columns:
         query = sa.select(sa.type_coerce(column, sa.Text)).where(column.is_not(None))
         for text in session.scalars(query.execution_options(yield_per=1_000)):
-            yield from pattern.findall(text)
+            yield from find(text)
+
+
+def _iter_file_references(value: object, key: str = "") -> Iterator[str]:
+    """Yield the digests of the stored files in the JSON *value*, which its parent holds under *key*."""
+    if isinstance(value, dict):
+        for name in value.keys() - _CITATION_KEYS:
+            yield from _iter_file_references(value[name], name)
+    elif isinstance(value, list):
+        for item in value:
+            yield from _iter_file_references(item)
+    elif key in _FILE_KEYS and isinstance(value, str) and _DIGEST.fullmatch(value):
+        yield value
 
 
 def verify_stored_files(digests: Iterable[str], files: FileStore) -> list[tuple[bool, LazyMessage]]:

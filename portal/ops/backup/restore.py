@@ -106,13 +106,14 @@ def load_backup(
     if problems:
         db.run_migrations(database, "base", down=True)
         raise InconsistentBackupError(problems)
+    # The manifest's own list is not repeated: 0.3 included cited published lists, which are never retained.
     required = db.fetch(list_required_digests)
     return RestoreResult(
         made_at=datetime.fromisoformat(backup.manifest["made_at"]),
         entries=backup.manifest["log"]["entries"],
         letters=db.fetch(register_check.count_sealed_letters),
         files=sum(map(len, files.values())),
-        missing=tuple(sorted(required.union(backup.manifest["missing"]).difference(files["files"]))),
+        missing=tuple(sorted(required.difference(files["files"]))),
         may_sweep=not had_files,
     )
 
