@@ -8,6 +8,7 @@ from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
 
+import lxml.html
 from flask import Flask
 from werkzeug.test import TestResponse
 
@@ -105,6 +106,15 @@ class Browser:
         assert forms, f"no form with {list(fields)}: {self.text[:1500]}"
         action = forms[0]["action"] or self.response.request.full_path
         return self.open_page(action, method="POST", data=forms[0]["defaults"] | fields)
+
+    def press_button(self, label: str, **fields: Any) -> "Browser":
+        """Submit the form of the button with this label, which may override the form's action."""
+        (button,) = lxml.html.fromstring(self.response.text).xpath(
+            "//button[contains(., $label)]", label=label
+        )
+        form = next(button.iterancestors("form"))
+        action = button.get("formaction") or form.action
+        return self.open_page(action, method="POST", data=dict(form.form_values()) | fields)
 
     def download_file(self, path: str) -> bytes:
         return self.open_page(path).response.data

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import pyotp
 import pytest
 import time_machine
 from flask import Flask
@@ -16,6 +17,7 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import from_environment
+from tests.upgrade.client import CODE_PATTERN, ApiClient, Browser, find_in_outbox
 
 BASELINES = sorted(path.parent for path in Path(__file__).parent.glob("baselines/*/manifest.json"))
 
@@ -34,6 +36,23 @@ def run_command(app: Flask, *arguments: object) -> str:
     result = app.test_cli_runner().invoke(args=["portal", *map(str, arguments)], catch_exceptions=False)
     assert result.exit_code == 0, result.output
     return result.output
+
+
+def sign_in(app, baseline, who, *, with_recovery_code=False):
+    person = baseline.manifest["people"][who]
+    browser = Browser(app).open_page("/sign-in")
+    browser.submit_form(email=person["email"], password=baseline.manifest["password"])
+    if with_recovery_code:
+        browser.submit_form(recovery=person["recovery"])
+    else:
+        browser.submit_form(code=pyotp.TOTP(person["totp"]).now())
+    assert person["name"] in browser.open_page("/account").text
+    return browser
+
+
+def approve(app, link, signer, read_email):
+    browser = Browser(app).open_page(link).submit_form(decision="approve", title="Director", naming="public")
+    browser.submit_form(email_code=read_email(signer["email"], CODE_PATTERN))
 
 
 @pytest.fixture(scope="session", params=[path.name for path in BASELINES])
@@ -76,3 +95,19 @@ def upgraded_app(baseline: Baseline, open_app: Callable[..., Flask], tmp_path: P
     app = open_app()
     run_command(app, "init")
     return app
+
+
+@pytest.fixture
+def api(upgraded_app, baseline):
+    return ApiClient(upgraded_app, baseline.manifest["token"])
+
+
+@pytest.fixture
+def read_email(upgraded_app, tmp_path):
+    """Return a function that runs the worker and finds a pattern in the newest email to an address."""
+
+    def read(recipient, pattern):
+        upgraded_app.extensions["rensho-worker"]().drain()
+        return find_in_outbox(tmp_path / "data" / "outbox", recipient, pattern)
+
+    return read

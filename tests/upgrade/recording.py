@@ -14,16 +14,18 @@ from flask import Flask
 BACKUP_PASSPHRASE = "seven herons wait for the morning ferry"
 
 
+def sign_in_as_staff(app: Flask, manifest: dict[str, Any]) -> Browser:
+    staff, browser = manifest["people"]["staff"], Browser(app).open_page("/sign-in")
+    browser.submit_form(email=staff["email"], password=manifest["password"])
+    return browser.submit_form(code=pyotp.TOTP(staff["totp"]).now())
+
+
 def download_files(app: Flask, manifest: dict[str, Any], folder: Path, extra: dict[str, str]) -> None:
     """Save what staff can download, and list each file under its URL in the manifest.
 
     *extra* maps further URLs to file names.
     """
-    staff, issue = manifest["people"]["staff"], f"/issues/{manifest['issue']}"
-    browser = (
-        Browser(app).open_page("/sign-in").submit_form(email=staff["email"], password=manifest["password"])
-    )
-    browser.submit_form(code=pyotp.TOTP(staff["totp"]).now())
+    browser, issue = sign_in_as_staff(app, manifest), f"/issues/{manifest['issue']}"
     names = {
         "/verify/log.vkey": "log.vkey",
         "/verify/seal.pem": "seal.pem",
@@ -77,9 +79,9 @@ def record_api(api: ApiClient, tree: dict[str, Any], parent_id: str = "") -> dic
     return responses
 
 
-def run_command(app: Flask, *arguments: str) -> None:
+def run_command(app: Flask, *arguments: str, status: int = 0) -> None:
     result = app.test_cli_runner().invoke(args=["portal", *arguments], catch_exceptions=False)
-    assert result.exit_code == 0, result.output
+    assert result.exit_code == status, result.output
 
 
 def strip_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
@@ -88,7 +90,13 @@ def strip_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
 
 
 def save_baseline(
-    app: Flask, manifest: dict[str, Any], snapshot: Path, target: Path, close_database: Callable[[], None]
+    app: Flask,
+    manifest: dict[str, Any],
+    snapshot: Path,
+    target: Path,
+    close_database: Callable[[], None],
+    *,
+    backup_status: int = 0,
 ) -> None:
     """Add the API's responses to *snapshot*, then write it, a backup and the manifest to *target*."""
     responses = record_api(
@@ -104,7 +112,14 @@ def save_baseline(
     with tarfile.open(target / "snapshot.tar.xz", "w:xz") as archive:
         archive.add(snapshot, arcname=".", filter=strip_owner)
     # After the snapshot, because the database records the backup's absolute path.
-    run_command(app, "backup", str(target / "backup.rensho"), "--keys", str(target / "passphrase.txt"))
+    run_command(
+        app,
+        "backup",
+        str(target / "backup.rensho"),
+        "--keys",
+        str(target / "passphrase.txt"),
+        status=backup_status,
+    )
     close_database()
     manifest = manifest | {"created_at": datetime.now(UTC).isoformat()}
     (target / "manifest.json").write_text(json.dumps(manifest, ensure_ascii=False, indent=1) + "\n", "utf-8")

@@ -26,6 +26,7 @@ from tests.upgrade.conftest import BASELINES, run_command
 RECEIPT_KINDS = {
     "cbf6230": ("approve", "reservation", "abstain", "decline", "withdraw", "recorded"),
     "8d64eb5a": ("approve", "abstain", "unnamed"),
+    "0b8a28bf": ("approve", "abstain", "supporter"),
 }
 
 
@@ -58,7 +59,7 @@ def read_receipt(baseline, name):
 
 
 def test_every_release_has_a_baseline_with_receipts():
-    assert {path.name for path in BASELINES} == set(RECEIPT_KINDS) >= {"cbf6230", "8d64eb5a"}
+    assert {path.name for path in BASELINES} == set(RECEIPT_KINDS) >= {"cbf6230", "8d64eb5a", "0b8a28bf"}
 
 
 def test_baseline_is_small_and_has_no_local_paths(baseline):

@@ -6,12 +6,11 @@ import json
 import zipfile
 from email import message_from_bytes
 
-import pyotp
 import pytest
 
 from portal.core.ids import new_id
 from tests.upgrade.client import ApiClient, Browser
-from tests.upgrade.conftest import run_command
+from tests.upgrade.conftest import run_command, sign_in
 
 APPEND_ONLY = {"/log/entries": "position", "/messages": "id"}
 """Lists that signing in or a migration may add to, with the field that identifies an item."""
@@ -19,18 +18,6 @@ COMPUTED_FIELDS = {"quorum": {"missing"}}
 """Fields that hold the application's current wording, by the last segment of the path."""
 
 only_release_0_1 = pytest.mark.parametrize("baseline", ["cbf6230"], indirect=True)
-
-
-def sign_in(app, baseline, who, *, with_recovery_code=False):
-    person = baseline.manifest["people"][who]
-    browser = Browser(app).open_page("/sign-in")
-    browser.submit_form(email=person["email"], password=baseline.manifest["password"])
-    if with_recovery_code:
-        browser.submit_form(recovery=person["recovery"])
-    else:
-        browser.submit_form(code=pyotp.TOTP(person["totp"]).now())
-    assert person["name"] in browser.open_page("/account").text
-    return browser
 
 
 def assert_unchanged(old, new, location, ignored=frozenset()):
@@ -70,9 +57,10 @@ def assert_registered(api, pdf, reference):
 
 
 def restore_backup(app, baseline):
-    run_command(
+    output = run_command(
         app, "restore", baseline.folder / "backup.rensho", "--keys", baseline.folder / "passphrase.txt"
     )
+    assert "missing or damaged" not in output
 
 
 def test_data_folder_of_an_earlier_release_reads_the_same_after_upgrade(upgraded_app, baseline):

@@ -9,33 +9,12 @@ import pytest
 
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts import layout_v2
-from tests.upgrade.client import CODE_PATTERN, LINK_PATTERN, ApiClient, Browser, FormParser, find_in_outbox
-from tests.upgrade.conftest import run_command
+from tests.upgrade.client import CODE_PATTERN, LINK_PATTERN, Browser, FormParser
+from tests.upgrade.conftest import approve, run_command, sign_in
 from tests.upgrade.test_documents import read_receipt
-from tests.upgrade.test_installation import assert_registered, sign_in
+from tests.upgrade.test_installation import assert_registered
 
 pytestmark = pytest.mark.parametrize("baseline", ["8d64eb5a"], indirect=True)
-
-
-@pytest.fixture
-def api(upgraded_app, baseline):
-    return ApiClient(upgraded_app, baseline.manifest["token"])
-
-
-@pytest.fixture
-def read_email(upgraded_app, tmp_path):
-    """Return a function that runs the worker and finds a pattern in the newest email to an address."""
-
-    def read(recipient, pattern):
-        upgraded_app.extensions["rensho-worker"]().drain()
-        return find_in_outbox(tmp_path / "data" / "outbox", recipient, pattern)
-
-    return read
-
-
-def approve(app, link, signer, read_email):
-    browser = Browser(app).open_page(link).submit_form(decision="approve", title="Director", naming="public")
-    browser.submit_form(email_code=read_email(signer["email"], CODE_PATTERN))
 
 
 def test_baseline_has_the_schema_layouts_and_features_of_release_0_2(baseline):
