@@ -110,6 +110,17 @@ def test_demand_deadline_that_passed_during_the_vote_must_be_accepted_to_issue(p
     assert portal.reserve(late_staff, accept_overdue=True).reference.endswith("-0001")
 
 
+def test_accepting_an_overdue_demand_does_not_waive_a_withheld_name(portal):
+    mention(portal, "Company 2, Inc.")
+    portal.open()
+    portal.scenario.carry(0, 1)
+    portal.scenario.countersign()
+    overdue = datetime.combine(date.fromisoformat(DUE) + timedelta(days=1), time(3), UTC)
+    with pytest.raises(Conflict, match=r"Company 2, Inc\."):
+        portal.reserve(portal.scenario.at(portal.scenario.staff, overdue), accept_overdue=True)
+    assert count_issues(portal) == 0
+
+
 def test_demand_deadline_that_passed_before_the_vote_is_only_a_warning(portal):
     past = str(portal.scenario.staff.at.date() - timedelta(days=2))
     portal.scenario.publish(change=lambda _code, text: text.replace(DUE, past))
