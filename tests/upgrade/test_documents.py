@@ -85,7 +85,7 @@ def test_stored_receipt_verifies_after_translations_change(baseline, kind, langu
 
 
 @pytest.mark.parametrize("baseline", ["8d64eb5a"], indirect=True)
-def test_receipt_check_is_inconclusive_if_zlib_output_differs(baseline, tmp_path, monkeypatch):
+def test_receipt_verifies_if_zlib_output_differs(baseline, tmp_path, monkeypatch):
     data, proof, vkey = read_receipt(baseline, "abstain.en.pdf")
     assert verify_receipt_pdf(data + b"\n", proof, vkey).finished
     compress = zlib.compress
@@ -95,8 +95,7 @@ def test_receipt_check_is_inconclusive_if_zlib_output_differs(baseline, tmp_path
         baseline.snapshot / "receipts" / "abstain.en.pdf",
     )
     result = runner.run_command(tmp_path, "verify-receipt", "--key", key_path, pdf_path)
-    assert (result.returncode, result.stdout.count("  ok ")) == (3, 4)
-    assert "could not be checked" in result.stdout
+    assert (result.returncode, result.stdout.count("  ok ")) == (0, 5)
     forged = verify_receipt_pdf(data, {**proof, "text": {}}, vkey)
     assert (forged.is_valid, forged.finished) == (False, True)
 
