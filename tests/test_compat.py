@@ -1,4 +1,4 @@
-"""The module paths and names of earlier releases resolve to the current objects, with a warning."""
+"""Everything that a release offered still exists. Old module paths and names resolve with a warning."""
 
 import importlib
 import inspect
@@ -6,6 +6,7 @@ import runpy
 import sys
 import warnings
 from functools import cached_property
+from pathlib import Path
 
 import pytest
 from stdnum.exceptions import InvalidChecksum
@@ -16,6 +17,12 @@ from portal.signoffs.answers import service as answers
 from portal.web.forms import StepUpForm
 from portal.works.fields.validation import WorkColumns
 from portal.works.forms import WorkForm
+from tools.surface.application import compare_application, describe_application
+from tools.surface.names import check_module
+from tools.surface.snapshots import load_snapshots
+
+RELEASES = load_snapshots()
+PAST_CHANGES = Path(__file__).with_name("compat_past_changes.txt").read_text("utf-8").splitlines()
 
 
 @pytest.fixture(autouse=True)
@@ -27,6 +34,23 @@ def unload_old_modules():
         parent, _, name = path.rpartition(".")
         if parent in sys.modules and isinstance(vars(sys.modules[parent]).get(name), type(sys)):
             delattr(sys.modules[parent], name)
+
+
+def test_released_routes_commands_settings_and_api_are_compatible(app, tmp_path):
+    current = describe_application(app, tmp_path)
+    assert RELEASES.keys() >= {"0.1", "0.2", "0.3"}
+    for version, released in RELEASES.items():
+        problems = list(compare_application(released, current))
+        assert not problems, "\n".join([f"Incompatible with {version}:", *problems])
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+@pytest.mark.parametrize("version", RELEASES)
+def test_released_python_names_accept_the_same_calls(version):
+    modules = RELEASES[version]["python"]
+    problems = [problem for path, names in modules.items() for problem in check_module(path, names)]
+    problems = [problem for problem in problems if problem not in PAST_CHANGES]
+    assert not problems, "\n".join(problems)
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace
 from datetime import datetime
-from functools import cache, partial
+from functools import cache, partial, wraps
 from hashlib import sha256
 from itertools import cycle
 from pathlib import Path
@@ -125,8 +125,9 @@ def compiled_statements() -> Iterator[None]:
     """Share SQLAlchemy's compiled statement cache between all test databases of the same dialect."""
     original_init, by_dialect = db.Database.__init__, {}
 
-    def init_with_shared_cache(self: db.Database, url: str, *limits: db.DatabaseTimeouts) -> None:
-        original_init(self, url, *limits)
+    @wraps(original_init)
+    def init_with_shared_cache(self: db.Database, *arguments, **options) -> None:
+        original_init(self, *arguments, **options)
         name = self.write.name
         if name not in by_dialect:
             with self.write.connect():  # Initialises the dialect.
