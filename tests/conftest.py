@@ -30,9 +30,10 @@ from portal.signoffs.rounds.preflight import configure_preflight
 from tests.support.column_limits import build_limit_triggers
 from tests.support.network import no_network  # noqa: F401 - autouse: blocks network access
 from tests.support.programs import POSTGRES, postgres_program
-from tests.support.tiers import SHARED_DATA, SOAK, sample_size
+from tests.support.tiers import SOAK, sample_size
+from tools.datasets import TEST_DATA
 
-pytest_plugins = ["pytester", "tests.support.speedups"]
+pytest_plugins = ["pytester", "tests.support.speedups", "tests.support.time_limits"]
 
 
 _MIN_FREE_BYTES = 6 << 30
@@ -131,7 +132,7 @@ def reset_application_hooks() -> Iterator[None]:
 
 @pytest.fixture(scope="session")
 def shared_data() -> Path:
-    return SHARED_DATA
+    return TEST_DATA
 
 
 # --- Temporary PostgreSQL cluster ---

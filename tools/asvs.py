@@ -3,7 +3,7 @@
 A requirement is tested, documented, not applicable or untested. Tests declare what they cover with
 ``@pytest.mark.asvs("6.2.1")``; given a JUnit file, a test counts only if it passed in that run. The other
 requirements are listed by number in docs/asvs.toml, in our own words. The official texts (CC BY-SA 4.0) are
-read from the copy of the standard that ``ASVS=`` names.
+read from the copy of the standard in ``RENSHO_TEST_DATA``, or the one that ``ASVS=`` names.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from typing import Final
 from xml.etree import ElementTree as ET
 
 from portal.config import ROOT
+from tools.datasets import TEST_DATA
 
 STATEMENTS: Final = ROOT / "docs" / "asvs.toml"
 REQUIREMENT_COUNT: Final = 253
@@ -222,15 +223,15 @@ def report(
 def main(arguments: list[str]) -> int:
     """Print the report. Return 1 if a mandatory requirement is untested."""
     loaded = load_statements()
-    path = Path(arguments[0]) if arguments and arguments[0] else None
-    texts = read_requirement_texts(path) if path is not None and path.is_file() else {}
+    path = Path(arguments[0]) if arguments and arguments[0] else TEST_DATA / "asvs" / "asvs-5.0.0-en.csv"
+    texts = read_requirement_texts(path) if path.is_file() else {}
     junit = Path(arguments[1]) if len(arguments) > 1 else None
     statuses = evaluate_requirements(
         loaded, find_marked_tests(), read_failed_tests(junit) if junit else set()
     )
     print("\n".join(report(loaded, statuses, texts)))
     if not texts:
-        print("\nTo print the requirements' texts, set ASVS to a copy of the standard.")
+        print(f"\nThe requirements' texts are not in {path}. See RENSHO_TEST_DATA in docs/testing.md.")
     if missing := list_mandatory_untested(statuses):
         print(f"\nMandatory requirements without a test: {' '.join(missing)}")
     return int(bool(missing))

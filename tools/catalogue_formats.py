@@ -1,6 +1,6 @@
 """Check that a catalogue's works lists read the same after being saved in other formats.
 
-    python -m tools.catalogue_formats ../shared/data/catalogue
+    python -m tools.catalogue_formats [CATALOGUE]
 
 A character that an encoding cannot represent becomes 〓, in the reference too, so no row is left out.
 """
@@ -18,6 +18,7 @@ from xml.sax.saxutils import escape
 
 from portal.works.formats.spreadsheet import read_works_file
 from tests.works.workbooks import build_ods, build_xlsx, ods_sheet
+from tools.datasets import TEST_DATA
 
 FORMATS = ("cp932", "shift_jis", "euc_jp", "xlsx", "ods")
 
@@ -85,8 +86,12 @@ def check_format(catalogue: Path, kind: str) -> FormatResult:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description="Read a catalogue's lists in other formats.")
-    parser.add_argument("catalogue", type=Path, help="a folder with works/*.csv")
+    parser.add_argument(
+        "catalogue", type=Path, nargs="?", default=TEST_DATA / "catalogue", help="a folder with works/*.csv"
+    )
     catalogue = parser.parse_args().catalogue
+    if not any(catalogue.glob("works/*.csv")):
+        parser.error(f"no works/*.csv in {catalogue}; see RENSHO_TEST_DATA in docs/testing.md")
     failed = False
     for kind in FORMATS:
         result = check_format(catalogue, kind)

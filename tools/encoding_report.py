@@ -1,6 +1,6 @@
 """Measure encoding detection on real text.
 
-    python -m tools.encoding_report ../shared/data/catalogue [--locales /usr/share/locale]
+    python -m tools.encoding_report [CATALOGUE] [--locales /usr/share/locale]
 
 Lists of 1, 3, 10 and 100 non-ASCII values are saved in each encoding and decoded again. Japanese and English
 titles come from the catalogue, and other languages from the system's gettext translations. A hash splits the
@@ -19,6 +19,7 @@ from babel.messages.mofile import read_mo
 
 from portal.lib.spreadsheets.encodings import decode_text
 from portal.lib.spreadsheets.table import ReadError
+from tools.datasets import TEST_DATA
 
 SIZES = {1: 200, 3: 100, 10: 50, 100: 10}
 """The number of files for each number of rows."""
@@ -83,11 +84,13 @@ def select_values(values: list[str], encoding: str, half: int) -> list[str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="Measure encoding detection on real text.")
-    parser.add_argument("catalogue", type=Path)
+    parser.add_argument("catalogue", type=Path, nargs="?", default=TEST_DATA / "catalogue")
     parser.add_argument("--locales", type=Path, default=Path("/usr/share/locale"))
     parser.add_argument("--half", choices=("tuning", "held-out"), default="held-out")
     parser.add_argument("--examples", action="store_true", help="show the files that were misread or refused")
     options = parser.parse_args()
+    if not any(options.catalogue.glob("works/*.csv")):
+        parser.error(f"no works/*.csv in {options.catalogue}; see RENSHO_TEST_DATA in docs/testing.md")
     print("text", "encoding", "values", "rows", *OUTCOMES, sep="\t")
     total: Counter[str] = Counter()
     for name, encoding, languages in iter_corpora(options.catalogue, options.locales):

@@ -35,6 +35,7 @@ TOOL_VARIABLES: Final = frozenset(
         "NODES",
         "SOAK",
         "NO_SKIP",
+        "TEST_DATA",
         "LOOK",
         "HISTORIES",
         "HISTORIES_SEED",

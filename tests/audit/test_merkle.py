@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.audit import merkle
-from portal.config import ROOT
+from tools.datasets import TEST_DATA
 
 # --- the definition of RFC 6962 §2.1, transcribed literally ---------------------------------------
 
@@ -160,16 +160,16 @@ def b64(text):
 
 
 def vectors(kind):
-    folder = ROOT.parent / "shared" / "data" / "merkle" / kind
+    folder = TEST_DATA / "merkle" / kind
     return sorted(folder.rglob("*.json"))
 
 
-@pytest.mark.shared
+@pytest.mark.shared("merkle")
 def test_all_196_published_merkle_vectors_are_present():
     assert len(vectors("inclusion")) + len(vectors("consistency")) == 196
 
 
-@pytest.mark.shared
+@pytest.mark.shared("merkle")
 @pytest.mark.parametrize("file", vectors("inclusion"), ids=lambda f: "-".join(f.parts[-2:]))
 def test_inclusion_verification_matches_published_vector(file):
     vector = json.loads(file.read_text())
@@ -183,7 +183,7 @@ def test_inclusion_verification_matches_published_vector(file):
     assert is_valid is not vector["wantErr"], vector["desc"]
 
 
-@pytest.mark.shared
+@pytest.mark.shared("merkle")
 @pytest.mark.parametrize("file", vectors("consistency"), ids=lambda f: "-".join(f.parts[-2:]))
 def test_consistency_verification_matches_published_vector(file):
     vector = json.loads(file.read_text())

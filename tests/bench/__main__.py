@@ -18,7 +18,8 @@ from pathlib import Path
 from portal.config import ROOT
 from portal.models import load_models
 from tests.bench import table
-from tests.bench.measurement import Result
+from tests.bench.measurement import Result, Unmeasured
+from tools.datasets import TEST_DATA
 
 PARTS = ("pages", "sending", "rehearsal", "catalogue", "letters", "published_list", "votes", "memory")
 OPTIONAL_PARTS = ("works", "seals")
@@ -33,7 +34,7 @@ def main() -> int:
     parser.add_argument(
         "--catalogue",
         type=Path,
-        default=ROOT.parent / "shared" / "data" / "catalogue",
+        default=TEST_DATA / "catalogue",
         help="the folder with the real members.csv and works/",
     )
     parser.add_argument("--trial", action="store_true", help="use tiny sizes and write nothing")
@@ -42,12 +43,14 @@ def main() -> int:
         parser.error(f"unknown part {min(unknown)}; choose from {', '.join(PARTS + OPTIONAL_PARTS)}")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     page = PAGE.read_text("utf-8")
+    unmeasured: list[Unmeasured] = []
     for name in options.parts or PARTS:
         started = time.monotonic()
         # Run each part in its own process, so that none inherits another's memory.
         with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as pool:
             results = pool.submit(_measure, name, options).result()
         print(f"{name}: {time.monotonic() - started:.0f} s", file=sys.stderr, flush=True)
+        unmeasured += [result for result in results if isinstance(result, Unmeasured)]
         if name in OPTIONAL_PARTS:
             print(table.HEAD, *table.format_rows(results).values(), "", sep="\n")
         elif options.trial:
@@ -61,6 +64,8 @@ def main() -> int:
     causes = table.find_causes(page)
     for goal, cause in causes.items():
         print(f"\nMissed: {goal}. {cause or 'Add its cause to docs/performance.md, under “Missed goals”.'}")
+    for result in unmeasured:
+        print(f"\nNot measured: {result.work} ({result.reason}). The table keeps any earlier figure.")
     return int(not all(causes.values()))
 
 

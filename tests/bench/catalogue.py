@@ -14,7 +14,7 @@ def rows(folder: Path, *, trial: bool, catalogue: Path | None = None) -> Iterato
     if trial:
         catalogue = write_inputs(folder / "inputs", (3, 2), 1)
     if catalogue is None or not (catalogue / "members.csv").is_file():
-        yield Unmeasured(Goal.catalogue, "no lists: give `--catalogue FOLDER`")
+        yield Unmeasured(Goal.catalogue, "no lists: set `RENSHO_TEST_DATA`")
         return
     if (released := unpack_release(folder)) is None:
         yield Unmeasured(Goal.catalogue, MISSING)

@@ -66,8 +66,11 @@ def _read_lines(page: str) -> dict[str, str]:
 
 
 def merge_results(page: str, results: Sequence[Result]) -> str:
-    """Return *page* with these results in place of the earlier ones. Other goals keep their lines."""
-    lines = _read_lines(page) | format_rows(results)
+    """Return *page* with these results in place of the earlier ones. Unmeasured goals keep their lines."""
+    measured = [result for result in results if not isinstance(result, Unmeasured)]
+    if not measured:
+        return page
+    lines = format_rows(results) | _read_lines(page) | format_rows(measured)
     body = [lines.get(goal) or _format_unmeasured(Unmeasured(goal, "")) for goal in Goal]
     page = _replace_block(page, "goals", "\n".join([HEAD, *body, "", _describe_machine()]))
     for result in results:

@@ -7,7 +7,7 @@ import pytest
 
 from tests.bench import table
 from tests.bench.__main__ import OPTIONAL_PARTS, PAGE, PARTS
-from tests.bench.measurement import Attempts, Goal, Row
+from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 
 EMPTY = "<!-- goals -->\n<!-- /goals -->\nBetween\n<!-- pages -->\n<!-- /pages -->\n"
 
@@ -49,6 +49,13 @@ def test_merging_benchmark_results_replaces_only_remeasured_goals():
     assert page.count("not measured") == len(Goal) - 2
     assert table.find_causes(page) == {Goal.memory: ""}
     assert table.find_causes(f"{page}- **{Goal.memory}.** Many\n  fonts.\n") == {Goal.memory: "Many fonts."}
+
+
+def test_unmeasured_goal_keeps_its_earlier_figure():
+    page = table.merge_results(EMPTY, [Row(Goal.catalogue, Attempts([7]), 8)]).replace("Python", "Older")
+    missing = Unmeasured(Goal.catalogue, "no lists")
+    assert table.merge_results(page, [missing]) == page
+    assert "| 7 s |" in table.merge_results(page, [missing, Row(Goal.memory, Attempts([9], "MB"), 180)])
 
 
 def test_performance_page_lists_every_goal_and_explains_missed_ones():

@@ -30,7 +30,6 @@ def run_oidc(database, tmp_path, monkeypatch):
     monkeypatch.setattr(
         db, "is_schema_behind", lambda _database: False
     )  # The schema was created from the models.
-    monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
     runner = small_app(tmp_path, base_url="http://localhost:8000").test_cli_runner()
     row = members.member_row(

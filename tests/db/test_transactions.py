@@ -1,9 +1,11 @@
 """Transactions through `db.run` and `db.read`, on both databases."""
 
+import itertools
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta, timezone
+from types import SimpleNamespace
 
 import pytest
 import sqlalchemy as sa
@@ -264,20 +266,19 @@ def test_continuous_sqlite_writer_does_not_starve_another_process(two_nodes):
     assert sorted(waits)[-2] <= 1  # Allow one late attempt on a busy machine.
 
 
-@pytest.mark.integration
-def test_busy_timeouts_of_queued_sqlite_writers_do_not_accumulate(two_nodes):
-    holder, others = two_nodes
-
-    def time_until_locked(_number):
-        started = time.monotonic()
-        with pytest.raises(DBAPIError, match="locked"), others.write.begin():
-            pass
-        return time.monotonic() - started
-
-    with holder.write.begin(), ThreadPoolExecutor(6) as pool:
-        seconds = list(pool.map(time_until_locked, range(6)))
-    assert 1.9 < min(seconds) <= max(seconds) < 6
-    with others.write.begin() as connection:
+@pytest.mark.parametrize(("queued", "milliseconds_left"), [(0, 2_000), (1.5, 500), (9, 0)])
+def test_time_in_the_writers_queue_counts_against_the_busy_timeout(two_nodes, queued, milliseconds_left):
+    database, timeouts = two_nodes[0], [2_000]
+    with database.write.connect() as connection, pytest.MonkeyPatch.context() as patch:
+        statements = []
+        connection.connection.driver_connection.set_trace_callback(statements.append)
+        patch.setattr(
+            "portal.db.engines.time", SimpleNamespace(monotonic=itertools.count(step=queued).__next__)
+        )
+        connection.begin()
+        for statement in statements[: statements.index("BEGIN IMMEDIATE")]:
+            timeouts.append(int(statement.removeprefix("PRAGMA busy_timeout=")))
+        assert timeouts[-1] == milliseconds_left
         assert connection.exec_driver_sql("PRAGMA busy_timeout").scalar() == 2_000
 
 

@@ -182,10 +182,8 @@ def _idle_in_transaction(session, _act):
 @pytest.mark.parametrize("use_case", [_run_slow_statement, _idle_in_transaction])
 @pytest.mark.parametrize("execute", [db.run, db.read])
 def test_slow_statement_or_idle_transaction_times_out_as_database_busy(short_timeouts, use_case, execute):
-    started = time.monotonic()
     with pytest.raises(DatabaseBusyError, match="The portal is busy"):
         execute(use_case, system_actor(AT))
-    assert time.monotonic() - started < 3
     assert execute(lambda session, _act: session.scalar(sa.text("SELECT 1")), system_actor(AT)) == 1
 
 

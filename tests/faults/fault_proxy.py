@@ -15,8 +15,6 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-SILENT_SECONDS: Final = 30.0
-"""Seconds for which the proxy stays silent."""
 FAILURES: Final = ("refusing", "silent", "slow", "garbage", "wrong certificate")
 """Failure modes: connection refused, no handshake, no response, garbage, and a wrong certificate."""
 
@@ -45,12 +43,11 @@ def certificate(folder: Path, name: str) -> Path:
 class FaultProxy:
     """A proxy at ``localhost:port`` that forwards to *upstream_port*, unless a failure is set.
 
-    ``pause`` is the delay in seconds before the TLS handshake.
+    A silent or slow proxy never responds, so only the client's own timeout ends the request.
     """
 
     def __init__(self, upstream_port: int, folder: Path) -> None:
         self.upstream_port, self.failure = upstream_port, ""
-        self.pause = 0.0
         self.trusted = certificate(folder, "localhost")
         self._contexts = {}
         for failure, path in ("", self.trusted), (FAILURES[-1], certificate(folder, "elsewhere.example")):
@@ -99,13 +96,12 @@ class FaultProxy:
     def _serve(self, client: socket.socket, failure: str) -> None:
         with suppress(OSError), client:
             if failure == "silent":
-                self._stop.wait(SILENT_SECONDS)
+                self._stop.wait()
                 return
-            self._stop.wait(self.pause)
             context = self._contexts.get(failure, self._contexts[""])
             with context.wrap_socket(client, server_side=True) as connection:
                 if failure == "slow":
-                    self._stop.wait(SILENT_SECONDS)
+                    self._stop.wait()
                 elif failure == "garbage":
                     connection.sendall(b"\x00\xff\r\n<>%s\r\n\r\n" * 20)
                     connection.settimeout(1)

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from sqlalchemy import event, select
@@ -22,6 +23,7 @@ from portal.notifications import delivery, mailer, outbox
 from portal.notifications.models import Message, MessageState
 from portal.worker import make_worker
 from tests.letters.world import open_test_installation
+from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.both_databases
 
@@ -92,8 +94,8 @@ def is_all_mail_sent() -> bool:
 
 
 def becomes_true(condition) -> bool:
-    """Return whether *condition* becomes true within a second."""
-    until = time.monotonic() + 1
+    """Return whether *condition* becomes true before the wait runs out."""
+    until = time.monotonic() + PATIENCE
     while time.monotonic() < until:
         if condition():
             return True
@@ -102,7 +104,7 @@ def becomes_true(condition) -> bool:
 
 
 @pytest.mark.integration
-def test_idle_worker_handles_a_new_job_log_entry_or_email_within_a_second(worker: Worker):
+def test_idle_worker_handles_a_new_job_log_entry_or_email(worker: Worker):
     done = threading.Event()
     worker._handlers["test"] = lambda act, payload: done.set()
     stop = threading.Event()
@@ -112,7 +114,7 @@ def test_idle_worker_handles_a_new_job_log_entry_or_email_within_a_second(worker
         time.sleep(1.2)  # idle by now
         actor = system_actor(datetime.now(UTC))
         db.run(lambda session, act: queue.enqueue_job(session, "test", "1", {}, act.at), actor)
-        assert done.wait(1)
+        assert done.wait(PATIENCE)
         append_log_entry()
         assert becomes_true(lambda: get_checkpoint_size() == 1)
         db.run(add_mail, system_actor(datetime.now(UTC)))
@@ -136,7 +138,7 @@ def test_periodic_job_runs_as_soon_as_due_and_then_waits_for_the_next_slot(datab
     assert runs == [times[1], times[10]]
 
 
-def test_idle_worker_polls_infrequent_periodic_jobs_less_often(database):
+def test_idle_worker_polls_infrequent_periodic_jobs_less_often(database, monkeypatch):
     polled = []
 
     def periodic(kind, every):
@@ -145,9 +147,11 @@ def test_idle_worker_polls_infrequent_periodic_jobs_less_often(database):
     worker = Worker(
         {}, [periodic("each second", timedelta(seconds=1)), periodic("each hour", timedelta(hours=1))]
     )
-    for _ in range(3):
+    clock = Mock(wraps=datetime)
+    monkeypatch.setattr("portal.jobs.worker.datetime", clock)
+    for tick in range(3):
+        clock.now.return_value = AT + timedelta(milliseconds=10 * tick)
         worker.run_once()
-        time.sleep(0.01)
     assert Counter(polled) == {"each second": 3, "each hour": 1}
 
 

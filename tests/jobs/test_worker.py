@@ -15,6 +15,7 @@ from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.jobs import queue
 from portal.jobs.worker import PeriodicJob, Worker
+from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.both_databases
 
@@ -130,9 +131,9 @@ def test_run_forever_runs_jobs_until_stopped(database):
     thread = threading.Thread(target=worker.run_forever, args=(stop,))
     thread.start()
     enqueue("1", at=datetime.now(UTC))
-    assert done.wait(20)
+    assert done.wait(PATIENCE)
     stop.set()
-    thread.join(20)
+    thread.join(PATIENCE)
     assert not thread.is_alive()
 
 

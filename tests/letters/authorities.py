@@ -4,7 +4,6 @@ The working timestamp authority is at the path ``tsa``. Faulty ones are at the p
 """
 
 import threading
-import time
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -174,8 +173,8 @@ class FakeAuthorities:
         self.requests.append(request.path)
         if path == "ocsp":
             return send_http_response(request, "application/ocsp-response", self._ocsp(body))
-        if path == "silent":
-            return self.closing.wait(30)
+        if path == "silent" and self.closing.wait(30):
+            return None
         response = self._stamped(path, body)
         if path == "dripping":
             request.send_response(200)
@@ -238,10 +237,3 @@ def send_http_response(request, kind, body):
     request.send_header("Content-Length", str(len(body)))
     request.end_headers()
     request.wfile.write(body)
-
-
-def measure_seconds(what):
-    """Call *what* and return the elapsed seconds and its result."""
-    started = time.monotonic()
-    result = what()
-    return time.monotonic() - started, result

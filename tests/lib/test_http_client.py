@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 from portal.core.errors import ValidationError
 from portal.lib import http_client
 from portal.lib.http_client import EgressPolicy
+from tests.support.tiers import PATIENCE
 
 LOOPBACK = EgressPolicy(loopback=True)
 
@@ -81,7 +82,7 @@ def fake_dns(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str
 
 def send_get(url: str, **options) -> http_client.OutboundResponse:
     return http_client.send_request(
-        "GET", url, headers={}, **{"seconds": 5.0, "most_bytes": 1_000, **options}
+        "GET", url, headers={}, **{"seconds": PATIENCE, "most_bytes": 1_000, **options}
     )
 
 
@@ -116,8 +117,11 @@ def test_egress_policy_allows_only_its_networks(address: str, policy: EgressPoli
 
 
 @contextmanager
-def serving(*pieces: bytes, pause: float = 0.0) -> Iterator[str]:
-    """Run a loopback server that responds to one request with *pieces*, pausing after each."""
+def serving(*pieces: bytes, pause: float = 0.0, sent: list[bytes] | None = None) -> Iterator[str]:
+    """Run a loopback server that responds to one request with *pieces*, pausing after each.
+
+    Each piece that was sent is appended to *sent*.
+    """
     with socket.create_server(("127.0.0.1", 0)) as server:
 
         def respond() -> None:
@@ -127,6 +131,8 @@ def serving(*pieces: bytes, pause: float = 0.0) -> Iterator[str]:
                 try:
                     for piece in pieces:
                         connection.sendall(piece)
+                        if sent is not None:
+                            sent.append(piece)
                         time.sleep(pause)
                 except OSError:
                     pass
@@ -153,13 +159,13 @@ def test_response_over_size_limit_is_rejected() -> None:
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "pieces",
-    [[RESPONSE_HEADERS, *[b"x"] * 100], [b"H", *[b"T"] * 100], [RESPONSE_HEADERS[:-2], *[b"X"] * 100]],
+    [[RESPONSE_HEADERS, *[b"x"] * 900], [b"H", *[b"T"] * 900], [RESPONSE_HEADERS[:-2], *[b"X"] * 900]],
 )
 def test_slowly_trickled_response_hits_total_timeout(pieces: list[bytes]) -> None:
-    started = time.monotonic()
-    with serving(*pieces, pause=0.05) as url, pytest.raises(TimeoutError):
+    sent: list[bytes] = []
+    with serving(*pieces, pause=0.05, sent=sent) as url, pytest.raises(TimeoutError):
         send_get(url, reach=LOOPBACK, seconds=0.4)
-    assert time.monotonic() - started < 3
+    assert len(sent) < len(pieces)
 
 
 @pytest.mark.asvs("15.3.2")

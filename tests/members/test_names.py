@@ -186,7 +186,7 @@ def test_unknown_order_rule_raises_value_error():
         describe_order_rule("by_size")
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 def test_shared_catalogue_members_have_deterministic_gojuon_order(shared_data: Path):
     with (shared_data / "catalogue/members.csv").open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))

@@ -24,6 +24,7 @@ from portal.notifications.smtp import oauth, transport
 from tests.notifications.relay import HANG_UP, write_certificate
 from tests.notifications.test_delivery import AT, enqueue_mail, list_message_rows
 from tests.notifications.test_queue import add_code, add_many, after
+from tests.support.tiers import PATIENCE
 
 SENDER = "portal@alliance.example"
 CLIENT = {"OAUTH_CLIENT_ID": "app", "OAUTH_CLIENT_SECRET": "hunter2"}
@@ -103,7 +104,7 @@ def test_idle_smtp_connection_is_closed(configure, tls_relay, monkeypatch):
     deliver_due(AT)
     for thread in threading.enumerate():
         if isinstance(thread, threading.Timer) and thread.interval == 0:
-            thread.join(5)
+            thread.join(PATIENCE)
     assert tls_relay.commands[-1] == "QUIT "
 
 

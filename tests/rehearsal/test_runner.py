@@ -469,7 +469,7 @@ def gojuon_key(reading: str) -> str:
     return key
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 def test_catalogue_letter_names_all_companies_in_both_languages_in_gojuon_order(catalogue, shared_data):
     with (shared_data / "catalogue" / "members.csv").open(encoding="utf-8-sig", newline="") as file:
         rows = list(csv.DictReader(file))
@@ -490,7 +490,7 @@ def test_catalogue_letter_names_all_companies_in_both_languages_in_gojuon_order(
         assert "".join(en.split()) in text
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 def test_catalogue_schedule_lists_every_work_exactly_once(catalogue, shared_data):
     owners_by_url: dict[str, set[str]] = {}
     row_count = 0
@@ -522,7 +522,7 @@ def test_catalogue_schedule_lists_every_work_exactly_once(catalogue, shared_data
         assert sum(record["schedule"]["by_kind"].values()) == 2030
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 @pytest.mark.parametrize("edition", EDITIONS)
 def test_catalogue_letter_is_fully_signed_and_stamped_on_every_page(catalogue, edition):
     pdf = catalogue / f"letter.{edition}.pdf"
@@ -535,7 +535,7 @@ def test_catalogue_letter_is_fully_signed_and_stamped_on_every_page(catalogue, e
 
 
 @pytest.mark.soak
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 @pytest.mark.parametrize("edition", EDITIONS)
 def test_catalogue_letter_verifies_but_a_copy_that_differs_by_one_byte_does_not(catalogue, edition, tmp_path):
     genuine = verify_offline(tmp_path, catalogue / f"letter.{edition}.pdf", catalogue, edition)

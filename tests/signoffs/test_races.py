@@ -25,7 +25,7 @@ from portal.signoffs.rounds import closing
 from portal.signoffs.rounds.queries import build_round_view
 from tests.conftest import ON_POSTGRES
 from tests.signoffs.scenario import DEADLINE
-from tests.support.tiers import SOAK
+from tests.support.tiers import PATIENCE, SOAK
 
 pytestmark = pytest.mark.both_databases
 
@@ -35,7 +35,7 @@ def run_concurrently(*jobs):
     barrier, results = threading.Barrier(len(jobs)), [None] * len(jobs)
 
     def work(index, job):
-        barrier.wait(20)
+        barrier.wait(PATIENCE)
         try:
             results[index] = job()
         except PortalError as error:
@@ -177,7 +177,7 @@ def paused(scenario, monkeypatch):
     with ThreadPoolExecutor(3) as pool:
         pause = Paused(scenario, pool)
         first = pool.submit(scenario.sign, 0)
-        assert pause.inside.wait(20)
+        assert pause.inside.wait(PATIENCE)
         yield pause
         pause.resume.set()
         first.result()

@@ -16,6 +16,7 @@ from playwright.sync_api import Browser, sync_playwright
 from portal.config import ROOT
 from tests.cli.runner import build_environment
 from tests.support.programs import CHROMIUM, chromium
+from tests.support.tiers import PATIENCE
 
 
 def free_port() -> int:
@@ -39,7 +40,7 @@ def running_portal(
     data: Path,
     *,
     demo: bool = False,
-    seconds: float = 90,
+    seconds: float = PATIENCE,
     port: int | None = None,
     workers: int = 2,
     **env: str,
@@ -55,7 +56,7 @@ def running_portal(
 
 @contextmanager
 def running_server(
-    command: list, log: Path, env: dict[str, str], *, cwd: Path = ROOT, seconds: float = 90
+    command: list, log: Path, env: dict[str, str], *, cwd: Path = ROOT, seconds: float = PATIENCE
 ) -> Iterator[subprocess.Popen]:
     """Start ``rensho up`` or ``rensho demo``, wait until it is ready, and stop it as Ctrl-C would."""
     with log.open("wb") as output:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from portal.config import ROOT
 from tests.support import tiers
 
 TESTS = """
@@ -21,7 +22,7 @@ def test_program(): assert shutil.which("sh")
 @pytest.mark.postgres
 def test_missing_program(): pytest.skip("not installed")
 
-@pytest.mark.shared
+@pytest.mark.shared("lists")
 def test_data(): assert True
 
 @pytest.mark.soak
@@ -36,7 +37,8 @@ def run(pytester, monkeypatch):
     monkeypatch.delenv("RENSHO_NO_SKIP", raising=False)
     monkeypatch.setattr(tiers, "SOAK", False)
     monkeypatch.setattr(tiers, "SHORT_SOAK", False)
-    monkeypatch.setattr(tiers, "SHARED_DATA", pytester.path)
+    monkeypatch.setattr(tiers, "TEST_DATA", pytester.path)
+    pytester.mkdir("lists")
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     pytester.makeini(
         "[pytest]\nmarkers =\n integration\n postgres\n shared\n soak\n both_databases\n postgres_repeat"
@@ -89,9 +91,21 @@ def test_postgres_repeats_only_marked_tests_unless_all_are_requested(run, pytest
     run().assert_outcomes(passed=2)
 
 
-def test_shared_data_tests_are_deselected_if_the_data_is_missing(run, monkeypatch, tmp_path):
-    monkeypatch.setattr(tiers, "SHARED_DATA", tmp_path / "missing")
-    run("-k", "test_data").assert_outcomes(deselected=7)
+def test_missing_data_is_reported_only_for_selected_tests(run, pytester):
+    assert "not run" not in run("-k", "test_data").stdout.str()
+    (pytester.path / "lists").rmdir()
+    result = run("-k", "test_data")
+    result.assert_outcomes(deselected=7)
+    result.stdout.fnmatch_lines(["*not run*", "test_it.py::test_data needs lists/", "*RENSHO_TEST_DATA*"])
+    assert "not run" not in run("-m", "not integration").stdout.str()
+
+
+@pytest.mark.integration
+def test_missing_data_is_reported_under_xdist(run, pytester, monkeypatch):
+    monkeypatch.setenv("RENSHO_TEST_DATA", str(pytester.path / "elsewhere"))
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    result = pytester.runpytest_subprocess("-p", "xdist", "-p", tiers.__name__, "-n1", "-m", "integration")
+    result.stdout.fnmatch_lines(["test_it.py::test_data needs lists/", "Add the data to *elsewhere,*"])
 
 
 def test_skipping_a_whole_file_is_an_error(run, pytester):

@@ -6,6 +6,9 @@
 - ``soak`` tests are collected only with ``RENSHO_SOAK=yes``, which also gives sampled tests their full size,
   or with ``RENSHO_SOAK=short``, which does not.
 
+A test marked ``shared("NAME")`` needs that third-party data set. Without it, the summary lists the test as
+not run.
+
 The `database` fixture repeats a test on PostgreSQL only if it is marked ``both_databases``, in the soak,
 or with ``--all-on-postgres``.
 """
@@ -18,11 +21,14 @@ from pathlib import Path
 import pytest
 
 from tests.support import programs
+from tools.datasets import TEST_DATA
 
 SHORT_SOAK = os.environ.get("RENSHO_SOAK") == "short"
 SOAK = bool(os.environ.get("RENSHO_SOAK")) and not SHORT_SOAK
-SHARED_DATA = Path(__file__).resolve().parents[3] / "shared" / "data"
-"""Public data sets that may lie beside the checkout. Tests marked ``shared`` are collected only if they do."""
+PATIENCE = 240
+"""Seconds to wait for something that must happen. Only a failing test waits this long."""
+_NOT_RUN = pytest.StashKey[dict[str, str]]()
+"""The missing data set of each test function that was deselected for lack of it."""
 
 INTEGRATION_MARKERS = {"integration", "browser", "postgres", "shared"}
 
@@ -42,9 +48,18 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    config.stash[_NOT_RUN] = {}
+    if hasattr(config, "workeroutput"):  # Under xdist, only the workers collect.
+        config.workeroutput["not_run"] = config.stash[_NOT_RUN]
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_testnodedown(node) -> None:
+    node.config.stash[_NOT_RUN].update(getattr(node, "workeroutput", {}).get("not_run", {}))
+
+
 def _is_deselected(markers: set[str], config: pytest.Config) -> bool:
-    if "shared" in markers and not SHARED_DATA.is_dir():
-        return True
     if SOAK or SHORT_SOAK:
         return False
     if (
@@ -56,8 +71,17 @@ def _is_deselected(markers: set[str], config: pytest.Config) -> bool:
     return "soak" in markers
 
 
-@pytest.hookimpl(tryfirst=True)  # Before -m selects by marker.
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+def _deselect_without_data(config: pytest.Config, items: list[pytest.Item]) -> None:
+    for item in list(items):
+        marker = item.get_closest_marker("shared")
+        if marker and not (TEST_DATA / marker.args[0]).is_dir():
+            config.stash[_NOT_RUN][item.nodeid.partition("[")[0]] = marker.args[0]
+            config.hook.pytest_deselected(items=[item])
+            items.remove(item)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Generator[None]:
     selected, deselected = [], []
     for item in items:
         markers = {marker.name for marker in item.iter_markers()}
@@ -68,6 +92,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         (deselected if _is_deselected(markers, config) else selected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = selected
+    yield  # -m and -k select here.
+    _deselect_without_data(config, items)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -103,7 +129,12 @@ def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """If tests were skipped, list the programs to install."""
+    """List the tests that lacked their data and, if tests were skipped, the programs to install."""
+    if not_run := terminalreporter.config.stash[_NOT_RUN]:
+        terminalreporter.section("not run: third-party data is missing")
+        for test, data_set in sorted(not_run.items()):
+            terminalreporter.line(f"{test} needs {data_set}/")
+        terminalreporter.line(f"Add the data to {TEST_DATA}, or set RENSHO_TEST_DATA. See docs/testing.md.")
     if not terminalreporter.stats.get("skipped"):
         return
     terminalreporter.section("not installed on this machine")

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.tiers import SHARED_DATA
 from tools import asvs
+from tools.datasets import TEST_DATA
 
 JUNIT = """<testsuites><testsuite>
 <testcase classname="tests.a" name="test_one[x]"/><testcase classname="tests.a" name="test_two"><failure/></testcase>
@@ -18,9 +18,9 @@ def test_every_asvs_requirement_is_listed_once() -> None:
     assert len(statements.numbers) == len(set(statements.numbers)) == asvs.REQUIREMENT_COUNT
 
 
-@pytest.mark.shared
+@pytest.mark.shared("asvs")
 def test_asvs_requirement_numbers_match_the_standard() -> None:
-    texts = asvs.read_requirement_texts(SHARED_DATA / "asvs" / "asvs-5.0.0-en.csv")
+    texts = asvs.read_requirement_texts(TEST_DATA / "asvs" / "asvs-5.0.0-en.csv")
     assert list(texts) == list(asvs.load_statements().numbers)
 
 

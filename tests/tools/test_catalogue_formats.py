@@ -5,7 +5,7 @@ import pytest
 from tools.catalogue_formats import check_format
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 @pytest.mark.parametrize("encoding", ["cp932", "euc_jp"])
 def test_real_works_lists_import_identically_from_japanese_encodings(shared_data, encoding):
     result = check_format(shared_data / "catalogue", encoding)

@@ -23,6 +23,7 @@ from tests.correspondence.conftest import create_correspondence_fixture
 from tests.identity.pages import PageValidator
 from tests.identity.pages import small_app as plain_app
 from tests.support.sessions import ensure_authenticator, restore_step_up
+from tests.support.tiers import PATIENCE
 from tests.works.sample_lists import make_works_scenario
 
 HUGE = str(10**30)
@@ -233,7 +234,7 @@ def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
         running.append(1)
         concurrency.append(len(running))
         started.release()
-        finish.wait(10)
+        finish.wait(PATIENCE)
         running.pop()
         raise RuntimeError("the checker fell over")  # The lock must still be released.
 
@@ -246,7 +247,7 @@ def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
 
     thread = threading.Thread(target=first_upload)
     thread.start()
-    assert started.acquire(timeout=5)
+    assert started.acquire(timeout=PATIENCE)
     client = minimal_app.test_client()
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
     response = client.post("/verify", data={"csrf_token": token, "file": (io.BytesIO(b"two"), "two.pdf")})
@@ -254,7 +255,7 @@ def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
     assert "The verification service is busy. Try again in a minute." in response.text
     PageValidator(response.text)
     finish.set()
-    thread.join(5)
+    thread.join(PATIENCE)
     with pytest.raises(RuntimeError):
         verification.check_upload(b"three", house=None)
     assert concurrency == [1, 1]

@@ -1,6 +1,5 @@
 """The URL-encoded form parser matches the standard library and stays fast on any input."""
 
-import time
 from urllib.parse import parse_qsl, quote_from_bytes, urlencode
 
 import pytest
@@ -10,6 +9,7 @@ from hypothesis import strategies as st
 from werkzeug.exceptions import BadRequest, RequestEntityTooLarge
 
 from portal.web.form_parser import MAX_FORM_FIELDS, LimitedFormRequest, parse_urlencoded
+from tests.support.call_counts import count_calls
 
 PIECES = st.sampled_from(
     [
@@ -47,13 +47,11 @@ def test_urlencoded_pairs_round_trip(pairs):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("unit", [b"%28", b"%28a", b"%E3%81%82", b"%FF", b"+", b"a"])
-def test_eight_megabyte_form_is_parsed_within_time_limit(unit):
-    started = time.process_time()
-    ((name, value),) = parse_urlencoded(b"a=" + unit * (8_000_000 // len(unit)))
+def test_eight_megabyte_form_is_parsed_without_a_call_for_each_escape(unit):
+    with count_calls() as calls:
+        ((name, value),) = parse_urlencoded(b"a=" + unit * (8_000_000 // len(unit)))
     assert (name, len(value) > 800_000) == ("a", True)
-    assert (
-        time.process_time() - started < 0.8
-    )  # On a busy machine this takes 0.5 s, and Werkzeug's parser takes 2.7 s.
+    assert calls.total < 1_000
 
 
 def test_form_with_too_many_fields_or_bad_escapes_is_rejected():

@@ -19,6 +19,7 @@ from portal.web.submissions.models import FormSubmission
 from tests.application.small_app import client_with_new_seat
 from tests.conftest import ROOT
 from tests.evidence.test_service import scenario
+from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.both_databases
 
@@ -66,10 +67,10 @@ def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, scenar
 
 def test_concurrent_submissions_of_one_form_create_one_campaign(client, scenario, monkeypatch):
     form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
-    barrier, guard_use_cases = Barrier(2, timeout=20), db.guard_use_cases
+    barrier, guard_use_cases = Barrier(2, timeout=PATIENCE), db.guard_use_cases
     # Both requests get past the early check, so only the transaction can tell them apart.
     monkeypatch.setattr(db, "guard_use_cases", lambda claim: (barrier.wait(), guard_use_cases(claim))[1])
-    monkeypatch.setattr(guard, "_WAIT_SECONDS", 20)
+    monkeypatch.setattr(guard, "_WAIT_SECONDS", PATIENCE)
     with ThreadPoolExecutor(2) as pool:
         first, second = pool.map(lambda _: client.post(NEW, data=form), range(2))
     assert count(scenario, "campaign") == before + 1

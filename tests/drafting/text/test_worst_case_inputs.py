@@ -1,7 +1,10 @@
-"""Parsers stay fast on 100,000 characters of worst-case input."""
+"""Parsers do a linear amount of work on worst-case input.
+
+Backtracking inside a regular expression cannot be counted. It takes minutes on these inputs, and hours on the
+soak's, so it fails as a hung test.
+"""
 
 from random import Random
-from time import process_time
 
 import pytest
 
@@ -10,8 +13,10 @@ from portal.drafting.text import plain_text
 from portal.drafting.text.diff import diff_text, rebuild_new_text, rebuild_old_text
 from portal.drafting.text.markup import check_marks, parse_spans
 from portal.drafting.text.quantities import extract_quantities
+from tests.support.call_counts import count_calls
+from tests.support.tiers import SOAK
 
-LENGTH = 100_000
+LENGTH = 1_000_000 if SOAK else 100_000
 FEW_WORDS = {"Japanese": ("漢字。", "社会。"), "English": ("alpha ", "gamma ")}
 WORST = {
     "backslashes in an emphasis": ("*", "\\["),
@@ -38,22 +43,23 @@ PARSERS = {
 
 
 @pytest.mark.integration
+@pytest.mark.timeout(600 if SOAK else 60)
 @pytest.mark.parametrize("parser", PARSERS)
 @pytest.mark.parametrize("worst", WORST)
-def test_worst_case_text_is_parsed_within_time_limit(worst, parser):
+def test_worst_case_text_is_parsed_with_linear_work(worst, parser):
     prefix, repeated = WORST[worst]
     text = (prefix + repeated * LENGTH)[:LENGTH]
-    PARSERS[parser]("")  # Exclude one-time compilation from the timing.
-    started = process_time()
-    PARSERS[parser](text)
-    assert process_time() - started < 3  # Catastrophic backtracking takes minutes.
+    PARSERS[parser]("")  # Exclude one-time compilation from the count.
+    with count_calls() as calls:
+        PARSERS[parser](text)
+    assert calls.total < 30 * LENGTH
 
 
 @pytest.mark.parametrize("language", FEW_WORDS)
-def test_long_repetitive_passages_are_diffed_within_time_limit(language):
+def test_long_repetitive_passages_are_diffed_with_bounded_work(language):
     rng = Random(1)
     old, new = ("".join(rng.choices(FEW_WORDS[language], k=1_600)) for _ in range(2))
-    started = process_time()
-    pieces = diff_text(old, new)
-    assert process_time() - started < 3
+    with count_calls() as calls:
+        pieces = diff_text(old, new)
+    assert calls.total < 100_000
     assert (rebuild_old_text(pieces), rebuild_new_text(pieces)) == (old, new)

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 import pytest
 
 from portal.identity import service as identity
-from portal.identity.sso import discovery
 from tests.identity.sso.mock_provider import MockProvider, run_mock_provider
 from tests.identity.sso.world import REACH, SsoWorld
 
@@ -23,13 +22,11 @@ def setup() -> identity.SsoConfig:
 
 
 @pytest.fixture
-def world(database, server, setup, monkeypatch) -> SsoWorld:
-    monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
+def world(database, server, setup) -> SsoWorld:
     return SsoWorld(server, setup).fill()
 
 
 @pytest.fixture
-def sqlite_world(database, server, setup, monkeypatch) -> SsoWorld:
+def sqlite_world(database, server, setup) -> SsoWorld:
     """Like `world`, but on SQLite only, for errors that do not depend on the database."""
-    monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
     return SsoWorld(server, setup).fill()

@@ -27,6 +27,7 @@ from tests.identity.sso.mock_provider import (
     to_public_jwk,
 )
 from tests.identity.sso.world import BROWSER, SsoWorld, count_sign_in_rows, make_anonymous_actor
+from tests.support.tiers import PATIENCE
 
 NOW = lambda: int(time.time())  # noqa: E731 - read at each use
 
@@ -422,8 +423,12 @@ def test_invalid_id_token_is_rejected(sqlite_world: SsoWorld, case: str) -> None
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.5.3")
 @cases(FAULTY_PROVIDERS)
-def test_faulty_provider_is_rejected_without_following_redirects(sqlite_world: SsoWorld, case: str) -> None:
+def test_faulty_provider_is_rejected_without_following_redirects(
+    sqlite_world: SsoWorld, case: str, monkeypatch
+) -> None:
     reason, sqlite_world.server.faults = FAULTY_PROVIDERS[case]
+    if sqlite_world.server.faults.slow:
+        monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
     assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
     assert not [path for path in sqlite_world.server.requested_paths if "/elsewhere" in path]
 
@@ -448,7 +453,7 @@ def test_unknown_key_id_triggers_rate_limited_jwks_refetch(world: SsoWorld, monk
         jwks=lambda _default: {"keys": [to_public_jwk(get_test_key("two"))]},
     )
     assert world.sign_in().entered is not None
-    monkeypatch.setattr(discovery, "MIN_REFETCH_SECONDS", 10.0)
+    monkeypatch.setattr(discovery, "MIN_REFETCH_SECONDS", PATIENCE)
     world.before = count_sign_in_rows()
     world.server.requested_paths.clear()
     world.server.faults.header = lambda _default: {"alg": "RS256", "kid": "three"}

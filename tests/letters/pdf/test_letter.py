@@ -371,7 +371,7 @@ def test_unknown_layout_or_malformed_schedule_is_rejected():
         render_letter_pdf(record, b"a,b\r\n1,2\r\n")
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 def test_real_member_names_and_titles_can_be_extracted_from_the_pdf(shared_data):
     import csv
 

@@ -14,7 +14,7 @@ from portal.letters.seal.signer import seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError
 from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import delivery, mailer
-from tests.letters.authorities import INVALID, SLOW, FakeAuthorities, measure_seconds
+from tests.letters.authorities import INVALID, SLOW, FakeAuthorities
 from tests.letters.seal_examples import (
     AT,
     LOG,
@@ -66,11 +66,9 @@ def test_timestamp_authorities_with_invalid_responses_are_skipped(authorities):
 
 @pytest.mark.integration
 def test_slow_timestamp_authorities_time_out(authorities):
-    """Without the timeout, one would send nothing for 30 seconds and the other take a minute to respond."""
+    """Without the timeout, both would eventually return a valid timestamp."""
     urls = [authorities.url + item for item in SLOW]
-    elapsed, results = measure_seconds(lambda: list(iter_available_authorities(urls, seconds=0.3)))
-    assert results == []
-    assert elapsed < 15
+    assert list(iter_available_authorities(urls, seconds=0.3)) == []
 
 
 @pytest.mark.parametrize("name", ["other", "forged", "unfit"])

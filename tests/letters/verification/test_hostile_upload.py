@@ -25,14 +25,16 @@ MEASURE = """
 import json, resource, sys, time
 from pathlib import Path
 from portal.letters.verification.verifier import verify_in_subprocess
-begun, own = time.monotonic(), time.process_time()
-verdict = verify_in_subprocess(
-    Path(sys.argv[1]), certificate_pem=Path(sys.argv[2]).read_text(), log_vkey=None, proof_text=None,
-    **json.loads(sys.argv[3]))
+from tests.support.call_counts import count_calls
+begun = time.monotonic()
+with count_calls() as calls:
+    verdict = verify_in_subprocess(
+        Path(sys.argv[1]), certificate_pem=Path(sys.argv[2]).read_text(), log_vkey=None, proof_text=None,
+        **json.loads(sys.argv[3]))
 used = resource.getrusage(resource.RUSAGE_CHILDREN)
 print(json.dumps({
     "genuine": verdict.genuine, "said": [str(step.sentence) for step in verdict.steps],
-    "own": time.process_time() - own, "waited": time.monotonic() - begun, "processor": used.ru_utime + used.ru_stime, "megabytes": used.ru_maxrss / 1024,
+    "calls": calls.total, "waited": time.monotonic() - begun, "processor": used.ru_utime + used.ru_stime, "megabytes": used.ru_maxrss / 1024,
 }))
 """
 
@@ -100,6 +102,6 @@ def test_verifying_a_hostile_pdf_stays_within_cpu_and_memory_limits(folder, name
     usage = json.loads(process.stdout)
     print(name, (folder / name).stat().st_size, "bytes:", usage)
     assert not usage["genuine"]
-    assert usage["processor"] <= LIMITS.get("seconds", 20) + 2
+    assert usage["processor"] <= LIMITS.get("seconds", 20) + 2  # The kernel enforces this at any speed.
     assert usage["megabytes"] <= LIMITS.get("megabytes", 512)
-    assert usage["own"] < 1  # the calling process only waits, so it can serve other requests
+    assert usage["calls"] < 50_000  # the calling process only waits, so it can serve other requests

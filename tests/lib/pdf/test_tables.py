@@ -1,6 +1,5 @@
 """Long PDF tables: repeated headers, group headings and page breaks."""
 
-import time
 from datetime import UTC, datetime
 
 import pytest
@@ -11,6 +10,7 @@ from portal.lib.pdf.pagination import PageFrame, draw_pages, paginate_blocks
 from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfTableStyle, TableBlock
 from portal.lib.pdf.text.characters import MissingGlyphError
 from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, strip_whitespace
+from tests.support.call_counts import count_calls
 
 FRAME = PageFrame(left=70, right=520, bottom=80, top=760, first_top=700)
 
@@ -104,13 +104,12 @@ def test_empty_table_takes_no_space():
     assert table([]).measure(450) == []
 
 
-def test_table_rendering_time_is_linear_in_rows():
-    def seconds(count):
+def test_table_rendering_work_is_linear_in_rows():
+    def measure(count):
         rows = [[str(n), f"題名その{n} Title no. {n}", "Fictional Works, Inc."] for n in range(count)]
-        started = time.perf_counter()
-        render_pdf(table(rows, "page"))
-        return time.perf_counter() - started
+        with count_calls() as calls:
+            render_pdf(table(rows, "page"))
+        return calls.total
 
-    seconds(100)  # Load the fonts first.
-    small, large = seconds(1_000), seconds(8_000)
-    assert large < 24 * small + 1.0
+    measure(100)  # Load the fonts first.
+    assert measure(2_000) < 9 * measure(250)

@@ -178,7 +178,7 @@ def test_country_codes_exclude_regions_and_language_codes():
     assert not {"EU", "UN", "ZZ", "JA", "EN"} & get_member_country_codes()
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 def test_shared_member_catalogue_is_parsed_without_errors(shared_data):
     parsed = read_members_csv((shared_data / "catalogue" / "members.csv").read_bytes())
     assert parsed.problems == ()

@@ -2,7 +2,6 @@
 
 import shutil
 import threading
-import time
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
@@ -16,6 +15,7 @@ from portal.signoffs import metrics
 from tests.identity.pages import small_app
 from tests.ops.monitoring.conftest import set_migration
 from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture
+from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.both_databases
 
@@ -163,22 +163,26 @@ def test_readyz_returns_503_for_an_unreachable_database_without_naming_its_path(
 
 
 def test_readyz_times_out_a_hanging_check_and_starts_that_check_only_once(app, monkeypatch):
-    calls, release = [], threading.Event()
+    calls, hanging, release = [], threading.Event(), threading.Event()
 
     def hang(_house, _act):
         calls.append(1)
-        release.wait(20)
+        hanging.set()
+        release.wait(PATIENCE)
 
-    monkeypatch.setattr(health, "READINESS_TIMEOUT", 0.3)
+    def age_once_hanging(_run):
+        assert hanging.wait(PATIENCE)
+        return health.READINESS_TIMEOUT
+
+    monkeypatch.setattr(health, "READINESS_TIMEOUT", 3.0)
+    monkeypatch.setattr(health._CheckRun, "age", property(age_once_hanging))
     monkeypatch.setattr(
         health, "HEALTH_CHECKS", (health.HEALTH_CHECKS[0], replace(health.HEALTH_CHECKS[1], ask=hang))
     )
-    started = time.monotonic()
     try:
         for _ in range(5):
             response = app.test_client().get("/readyz")
             assert (response.status_code, response.text) == (503, "database: ok\nmigrations: not ok\n")
-        assert time.monotonic() - started < 2
         assert calls == [1]
     finally:
         release.set()

@@ -1,10 +1,9 @@
 """Which spellings count as a hidden name or title, and which are only a coincidence."""
 
-import time
-
 import pytest
 
 from portal.signoffs.disclosure.matcher import Matcher
+from tests.support.call_counts import count_calls
 
 MATCHER = Matcher(
     names=[
@@ -108,9 +107,9 @@ def test_mention_has_the_registered_spelling_and_a_short_passage():
     assert len(mention.passage) < 200
 
 
-def test_longest_letter_is_searched_for_100_000_titles_within_5_seconds():
-    started = time.process_time()
-    matcher = Matcher(titles=(f"The Voyage {n}" for n in range(100_000)))
-    mentions = matcher.find(["The voyage of the model goes on. " * 150] * 24 + ["See The Voyage 99999."])
-    assert [mention.term for mention in mentions] == ["The Voyage 99999"]
-    assert time.process_time() - started < 5
+def test_longest_letter_is_searched_for_many_titles_with_linear_work():
+    with count_calls() as calls:
+        matcher = Matcher(titles=(f"The Voyage {n}" for n in range(10_000)))
+        mentions = matcher.find(["The voyage of the model goes on. " * 150] * 24 + ["See The Voyage 9999."])
+    assert [mention.term for mention in mentions] == ["The Voyage 9999"]
+    assert calls.total < 1_000_000  # Trying each title at each "The voyage" would take 36 million.

@@ -18,6 +18,7 @@ from portal.signoffs.rounds import closing, extension
 from tests.signoffs.scenario import AT, DEADLINE, DUE
 from tests.signoffs.scenario import LATER as DUE_LATER
 from tests.signoffs.test_races import _postgres_database, run_concurrently
+from tests.support.tiers import PATIENCE
 
 LATER = DEADLINE + timedelta(days=7)
 
@@ -155,7 +156,7 @@ def test_round_both_lapses_and_is_extended_if_lock_is_removed(make_scenario, req
 
         def unlocked(session, model, key):
             row = session.get(model, key, populate_existing=True)
-            barrier.wait(10)  # both have read before either writes
+            barrier.wait(PATIENCE)  # both have read before either writes
             return row
 
         monkeypatch.setattr(closing.db, "lock_row", unlocked)

@@ -23,6 +23,7 @@ from tests.signoffs.rounds.test_extension import extend, publish_new_revision
 from tests.signoffs.scenario import AT, DEADLINE
 from tests.signoffs.test_emails import MAIL
 from tests.signoffs.test_races import run_concurrently
+from tests.support.tiers import PATIENCE
 
 DAY = timedelta(days=1)
 WEEK, THREE, ONE = (DEADLINE - days * DAY for days in (7, 3, 1))
@@ -198,7 +199,7 @@ def test_round_lock_prevents_reminder_after_concurrent_answer(
     job = (lambda: remind(scenario, at=WEEK)) if is_manual else (lambda: send_due(WEEK))
     thread = threading.Thread(target=job, name="reminding")
     thread.start()
-    assert has_read.wait(20)
+    assert has_read.wait(PATIENCE)
     scenario.sign(0)
     answered.set()
     thread.join(60)

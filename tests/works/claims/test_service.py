@@ -633,7 +633,7 @@ def test_claims_can_be_answered_in_bulk(app):
     ] * 2
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 def test_real_lists_yield_40_claims_and_2030_scheduled_works(scenario, shared_data):
     from portal.core.actor import system_actor
     from portal.core.ids import new_id

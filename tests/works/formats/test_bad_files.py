@@ -3,14 +3,11 @@
 A malicious file may be small, so the limits apply to the cost of reading it, including the sandbox process.
 """
 
-import gc
 import gzip
 import os
 import re
-import resource
 import struct
 import subprocess
-import time
 import zipfile
 import zlib
 from pathlib import Path
@@ -20,6 +17,7 @@ import pytest
 from portal.lib.spreadsheets import workbook_reader
 from portal.lib.spreadsheets.reader import ReadOptions
 from portal.works.formats.spreadsheet import ReadError, WorksImportOptions, read_works_file
+from tests.support.call_counts import count_calls
 from tests.works.workbooks import (
     BOOK,
     BOOK_RELS,
@@ -37,8 +35,8 @@ from tests.works.workbooks import (
 
 MAX_MEMORY_KB = 100 << 10
 """In addition to each process's baseline."""
-MAX_SECONDS = 2.0
-"""CPU time rather than wall time, because the machine may be busy."""
+MAX_CALLS = 15_000_000
+"""In the calling process; the file of blank lines takes 11 million. The sandbox has its own CPU limit."""
 
 VALID_XLSX = build_raw_xlsx(xlsx_rows(["Title", "Year"], ["A", "2001"], ["B", "2002"]))
 FAR_CELL_XLSX = build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A1048576", "x")}</row>')
@@ -230,7 +228,7 @@ REJECTED_FILES = {
 
 @pytest.fixture
 def cost(monkeypatch):
-    """Return a function that measures a read in kB and CPU seconds, sandbox included (zero if unsupported)."""
+    """Return a function that measures a read in kB, sandbox included, and in calls (zero if unsupported)."""
     status = Path("/proc/self/status")
     if not os.access("/proc/self/clear_refs", os.W_OK):  # only Linux reports peak memory
         return lambda read: read() or (0, 0.0)
@@ -252,13 +250,10 @@ def cost(monkeypatch):
 
     def measure(read):
         Path("/proc/self/clear_refs").write_text("5")  # reset the peak
-        before, started = _kilobytes(status.read_text(), "VmRSS"), _seconds()
-        gc.disable()  # collecting earlier tests' garbage can take seconds
-        try:
+        before = _kilobytes(status.read_text(), "VmRSS")
+        with count_calls() as calls:
             read()
-            return _kilobytes(status.read_text(), "VmHWM") - before + sum(child_peaks), _seconds() - started
-        finally:
-            gc.enable()
+        return _kilobytes(status.read_text(), "VmHWM") - before + sum(child_peaks), calls.total
 
     return measure
 
@@ -269,11 +264,6 @@ IDLE_MEMORY_KB = 14_000
 
 def _kilobytes(status, name):
     return int(re.search(rf"{name}:\s+(\d+)", status)[1])
-
-
-def _seconds():
-    children = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return time.process_time() + children.ru_utime + children.ru_stime
 
 
 @pytest.mark.integration
@@ -288,12 +278,9 @@ def test_bad_file_is_rejected_with_reason_within_resource_limits(case, cost):
         assert error.value.status == 422
         assert "%(" not in str(error.value)
 
-    memory, seconds = cost(read)
-    for _ in range(3):  # the first read in a process also loads fonts and country names
-        if seconds >= MAX_SECONDS:
-            seconds = cost(read)[1]
+    memory, calls = cost(read)
     assert memory < MAX_MEMORY_KB
-    assert seconds < MAX_SECONDS
+    assert calls < MAX_CALLS
 
 
 @pytest.mark.asvs("5.2.1", "15.2.2")

@@ -1,6 +1,5 @@
 """Matching works across members by identifier, catalogue URL or title, including on the real lists."""
 
-import time
 from collections import Counter
 from pathlib import Path
 
@@ -24,6 +23,7 @@ from portal.works.matching.keys import (
     url_match_key,
 )
 from portal.works.matching.titles import title_key, title_keys
+from tests.support.call_counts import count_calls
 
 
 def lists(**members):
@@ -297,7 +297,7 @@ def test_find_shared_works_agrees_with_all_pairs_comparison(content, rng):
     assert {(s.key, s.rows) for s in shuffled} == {(s.key, s.rows) for s in shared_works}
 
 
-@pytest.mark.shared
+@pytest.mark.shared("catalogue")
 def test_the_real_lists_have_forty_works_in_common(shared_data: Path):
     files = sorted((shared_data / "catalogue/works").glob("*.csv"))
     results = {file.stem: read_works_file(file.read_bytes()) for file in files}
@@ -305,9 +305,7 @@ def test_the_real_lists_have_forty_works_in_common(shared_data: Path):
     assert not any(result.problems for result in results.values())
     listed = lists(**{name: result.rows for name, result in results.items()})
     assert len(listed) == 2070
-    started = time.perf_counter()
     shared = find_shared_works(listed)
-    assert time.perf_counter() - started < 5
     assert len(shared) == 40
     assert all(len(item.member_ids) == 2 and len(item.rows) == 2 for item in shared)
     assert len(listed) - sum(len(item.rows) - 1 for item in shared) == 2030
@@ -316,11 +314,11 @@ def test_the_real_lists_have_forty_works_in_common(shared_data: Path):
 
 
 @pytest.mark.integration
-def test_matching_40000_rows_takes_under_ten_seconds():
+def test_matching_takes_a_bounded_number_of_calls_for_each_row():
     listed = [
         ListedWork(f"m{i % 40}", i, WorkRow(f"Work {i // 2}", published="2000", kind=WorkKind.tv))
-        for i in range(40_000)
+        for i in range(10_000)
     ]
-    started = time.perf_counter()
-    assert len(find_shared_works(listed)) == 20_000
-    assert time.perf_counter() - started < 10
+    with count_calls() as calls:
+        assert len(find_shared_works(listed)) == 5_000
+    assert calls.total < 300 * len(listed)
