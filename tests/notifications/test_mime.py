@@ -12,7 +12,7 @@ from portal.notifications.headers import ASCII_POLICY
 
 @pytest.mark.parametrize("linesep", ["\r\n", "\n"])
 def test_attachment_serialization_matches_standard_library(linesep):
-    files = [bytes(range(256)) * 9, b"", b"x" * 57]
+    files = [bytes(range(256)) * 9, b"x", b"x" * 57]
     ours, standard = OutgoingEmail(ASCII_POLICY), EmailMessage(ASCII_POLICY)
     for message in (ours, standard):
         message.set_content("Hello")
@@ -24,6 +24,15 @@ def test_attachment_serialization_matches_standard_library(linesep):
     policy = ASCII_POLICY.clone(linesep=linesep)
     assert ours.as_bytes(policy=policy) == standard.as_bytes(policy=policy)
     assert [part.get_content() for part in ours.iter_attachments()] == files
+
+
+def test_empty_attachment_is_read_back_empty():
+    # Not compared with the standard library, which adds a blank line from Python 3.15.
+    message = OutgoingEmail(ASCII_POLICY)
+    message.set_content("Hello")
+    message.attach_file(b"", "application/pdf", "letter.pdf")
+    (attachment,) = message_from_bytes(message.as_bytes(), policy=default).iter_attachments()
+    assert attachment.get_content() == b""
 
 
 @pytest.mark.parametrize("line", ["Dear Aoba,", "--=_part_0_", "--=_part_0_--"])
