@@ -28,6 +28,7 @@ from portal.lib.pdf.pagination import FlowBlock, PageBreak, PageFrame, TextBlock
 from portal.lib.pdf.text import line_breaks
 from portal.lib.pdf.text.characters import split_clusters
 from portal.lib.pdf.text.font_fallback import FontFamily, find_unprintable_char, total_width
+from portal.lib.pdf.text.unicode_additions import mask_unknown
 
 SIZE: Final = 10.5
 WIDTH: Final = 43 * SIZE
@@ -164,6 +165,7 @@ def make_small_text(text: str, language: str, **options: Any) -> TextBlock:
 
 def replace_missing_glyphs(text: str, language: str) -> str:
     """Replace each character that no font covers with 〓."""
+    text = mask_unknown(text)
     if not find_unprintable_char(text, "serif", language):
         return text
     return "".join(

@@ -33,6 +33,7 @@ from portal.lib.pdf.canvas import (
     get_serif_family,
 )
 from portal.lib.pdf.images import PdfImage
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import DrawingBlock, PageFrame, TextBlock
 from portal.lib.pdf.tables import PdfColumn, PdfRow, PdfTableStyle, TableBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
@@ -264,7 +265,7 @@ def build_small_text(text: str, language: str, **options: Any) -> TextBlock:
 
 def measure_text_height(block: TextBlock) -> float:
     """Return a paragraph's height in points, including the space after it."""
-    return sum(block.measure(WIDTH)) + block.after
+    return sum_lengths(block.measure(WIDTH)) + block.after
 
 
 def fit_image_size(named: Mapping[str, Any], width: float, height: float) -> tuple[float, float]:

@@ -34,6 +34,7 @@ from portal.letters.verification.signature import (
 )
 from portal.letters.verification.verdict import Obstacle, StepName, StepOutcome, VerificationStep
 from portal.lib.pdf.images import PdfImage
+from portal.lib.pdf.interpreters import LEGACY, STANDARD, Interpreter, emulate
 
 if TYPE_CHECKING:  # It loads pyHanko, which a web process leaves to the sandbox.
     from portal.letters.verification.pdf_reader import SealedPdf
@@ -60,6 +61,8 @@ ISSUED_ENTRY_KIND: Final = "letters:letter:issued"
 ARCHIVED_ENTRY_KIND: Final = "letters:letter:archived"
 """Log entry kinds for letters and for their archival copies (`portal.letters.seal.long_term`)."""
 _CANNOT_RENDER: Final = msg("The letter cannot be regenerated from the embedded record.")
+_ARITHMETICS: Final = (STANDARD, LEGACY["3.12"], LEGACY["3.14"])
+"""One interpreter for each way of adding. A letter with a character unknown to Python was never issued."""
 
 LetterRenderer = Callable[[Mapping[str, Any], bytes, Iterable[PdfImage]], bytes]
 """A function that renders the unsealed PDF from a projection, its schedule and its images."""
@@ -294,8 +297,9 @@ def _check_docmdp(context: _VerificationContext) -> VerificationStep:
 def _check_record(context: _VerificationContext, *, seal_outcomes: set[StepOutcome]) -> VerificationStep:
     """Compare the file with a new rendering of its record.
 
-    If they differ, a specimen shows whether the file or this installation is at fault. It is not rendered
-    if one of the seal's steps failed (*seal_outcomes*): that file is rejected either way.
+    If they differ, the arithmetics of earlier releases are tried, and then a specimen shows whether the file
+    or this installation is at fault. Both are skipped if one of the seal's steps failed (*seal_outcomes*):
+    that file is rejected either way.
     """
     from portal.letters.verification.pdf_reader import PAGES_DIFFER, UnreadablePdfError
     from portal.letters.verification.specimens import SPECIMENS
@@ -318,11 +322,8 @@ def _check_record(context: _VerificationContext, *, seal_outcomes: set[StepOutco
         return _failed_step(name, problem)
     try:
         # A forged record can break the layout in any way, so all its errors give the same result.
-        image_digests = frozenset(str(image["drawn"]) for image in images.iter_image_refs(context.projection))
-        rendered = context.render(
-            context.projection, context.schedule, context.pdf.read_images(image_digests)
-        )
-        problem = context.pdf.differs_from(rendered)
+        interpreters = (STANDARD,) if StepOutcome.failed in seal_outcomes else _ARITHMETICS
+        problem = _compare_pages(context, interpreters)
     except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")
     except Exception as error:
@@ -344,6 +345,22 @@ def _check_record(context: _VerificationContext, *, seal_outcomes: set[StepOutco
     return _passed_step(
         name, msg("The document matches a copy recreated from the record embedded in the PDF.")
     )
+
+
+def _compare_pages(context: _VerificationContext, interpreters: Iterable[Interpreter]) -> LazyMessage | None:
+    """Return an error unless the file is its record as one of *interpreters* renders it, plus a seal."""
+    from portal.letters.verification.pdf_reader import PAGES_DIFFER
+
+    assert context.pdf is not None
+    assert context.projection is not None
+    image_digests = frozenset(str(image["drawn"]) for image in images.iter_image_refs(context.projection))
+    pictures = context.pdf.read_images(image_digests)
+    for interpreter in interpreters:
+        with emulate(interpreter):
+            problem = context.pdf.differs_from(context.render(context.projection, context.schedule, pictures))
+        if problem != PAGES_DIFFER:
+            return problem
+    return PAGES_DIFFER
 
 
 def _check_embedded_files(context: _VerificationContext, projection: Mapping[str, Any]) -> LazyMessage | None:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, Generic, Protocol, TypeVar
 
+from portal.lib.pdf.interpreters import sum_lengths
+
 FOOTNOTE_GAP: Final = 12.0
 """The gap in points between the text and the first footnote, which contains the separator line."""
 _MIN_TEXT_HEIGHT: Final = 80.0
@@ -42,7 +44,7 @@ class FootnoteArea(Generic[NoteT]):
         """Return the height that *notes* would add."""
         if not notes:
             return 0.0
-        return sum(note.count * note.leading + note.after for note in notes) + (
+        return sum_lengths(note.count * note.leading + note.after for note in notes) + (
             0.0 if self.height else FOOTNOTE_GAP
         )
 

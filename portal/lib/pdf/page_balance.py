@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from portal.lib.pdf.canvas import PdfCanvas
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import FlowBlock, PageBreak, PageFrame, Paginator, PlacedBlock, TextBlock
 
 MIN_PAGE_CONTENT: Final = 72.0
@@ -80,9 +81,9 @@ class _PartPaginator(Paginator):
             is_last = number == len(chain)
             required = heights[: self._count_required(block, len(heights))] if is_last else heights
             needed_height += self.scale_gap(block.before + (0.0 if is_last else block.after))
-            needed_height += sum(required) + self.noted(block, 0, len(required))
+            needed_height += sum_lengths(required) + self.noted(block, 0, len(required))
         if needed_height > self._frame.top - self._frame.bottom and len(chain) > 1:
-            longest = max(range(len(chain) - 1), key=lambda index: sum(chain[index][1]))
+            longest = max(range(len(chain) - 1), key=lambda index: sum_lengths(chain[index][1]))
             if len(chain[longest][1]) > self._count_required(chain[longest][0], len(chain[longest][1])):
                 self._place_chain(chain[: longest + 1])
                 self._place_chain(chain[longest + 1 :])
@@ -106,7 +107,7 @@ def paginate_balanced(blocks: Iterable[FlowBlock | PageBreak], frame: PageFrame)
     placed: _PartPaginator | None = None
     later_frame = replace(frame, first_top=frame.top)
     for is_optional, part in _split_into_parts(blocks, frame.width):
-        height = sum(sum(heights) for _, heights in part)
+        height = sum_lengths(sum_lengths(heights) for _, heights in part)
         if placed and is_optional and height < frame.top - frame.bottom:
             joined = _paginate_part([*current, *part], later_frame if pages else frame)
             if len(joined.result) <= len(placed.result) or height < MIN_PAGE_CONTENT:
@@ -185,5 +186,5 @@ def keep_end_with_next(block: FlowBlock, width: float) -> list[FlowBlock]:
             _LineRange(block, range(split), before=block.before),
             _LineRange(block, range(split, len(heights)), after=block.after, keep=True),
         ]
-    block.keep = sum(heights) <= _MAX_WHOLE_HEIGHT
+    block.keep = sum_lengths(heights) <= _MAX_WHOLE_HEIGHT
     return [block]

@@ -15,6 +15,7 @@ from typing import Protocol
 
 from portal.lib.pdf.canvas import BLACK, GREY, Colour, PdfCanvas
 from portal.lib.pdf.footnotes import FOOTNOTE_GAP, FootnoteArea
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.metadata import StructureNode
 from portal.lib.pdf.text import line_breaks
 from portal.lib.pdf.text.characters import escape_for_message, is_full_width
@@ -386,7 +387,7 @@ class Paginator:
                     raise BlockTooTallError(_longest_string(block, start))  # It would be clipped.
                 end = max(end, min(count, start + 1))
             self.pages[-1].append(PlacedBlock(block, self._y, start, end))
-            self.advance(sum(heights[start:end]) + repeated)
+            self.advance(sum_lengths(heights[start:end]) + repeated)
             self._foot.place_notes(_list_notes(block, start, end), self.room)
             start = end
             if start < count:
@@ -440,7 +441,7 @@ def _place_chain(paginator: Paginator, chain: Sequence[tuple[FlowBlock, list[flo
         is_last = number == len(chain) - 1
         # Require all of each heading, and the first slices of the last block.
         required = heights[: block.least()[0]] if is_last else heights
-        needed_height += block.before + sum(required) + (0.0 if is_last else block.after)
+        needed_height += block.before + sum_lengths(required) + (0.0 if is_last else block.after)
         needed_height += paginator.noted(block, 0, len(required))
     if chain and needed_height > paginator.room:
         paginator.turn()

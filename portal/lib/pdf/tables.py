@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
 from portal.lib.pdf.canvas import BLACK, GREY, HAIRLINE_GREY, Colour, PdfCanvas, format_rgb
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.metadata import StructureNode
 from portal.lib.pdf.text.font_fallback import FontFamily, get_font_family
 from portal.lib.pdf.text.line_breaks import wrap_to_width
@@ -174,7 +175,7 @@ class TableBlock:
         return self.look.style.width(group.note) * self.look.size / 1000 + 2 * self.look.gutter
 
     def _span(self) -> float:
-        return sum(column.width for column in self.columns)
+        return sum_lengths(column.width for column in self.columns)
 
     def _head_height(self) -> float:
         lines = max(len(self._head(column)) for column in self.columns)

@@ -12,6 +12,7 @@ from itertools import accumulate, groupby
 from typing import Final
 
 from portal.lib.pdf.canvas import BLACK, HAIRLINE_GREY, PdfCanvas
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.metadata import StructureNode
 from portal.lib.pdf.pagination import TextBlock
 from portal.lib.pdf.text.line_breaks import split_unbreakable, wrap_to_width
@@ -75,10 +76,10 @@ class TextTableBlock:
             maximums.append(max(lines) + 2 * _GUTTER)
             unwrapped = min(maximums[-1], equal_share / 2)  # A short column is not wrapped.
             minimums.append(min(max(max(words, default=0.0) + 2 * _GUTTER, unwrapped), 2 * equal_share))
-        if sum(minimums) >= total or sum(maximums) <= total:
-            base = minimums if sum(minimums) >= total else maximums
-            return [width * total / sum(base) for width in base]
-        share = (total - sum(minimums)) / (sum(maximums) - sum(minimums))
+        if sum_lengths(minimums) >= total or sum_lengths(maximums) <= total:
+            base = minimums if sum_lengths(minimums) >= total else maximums
+            return [width * total / sum_lengths(base) for width in base]
+        share = (total - sum_lengths(minimums)) / (sum_lengths(maximums) - sum_lengths(minimums))
         return [low + (high - low) * share for low, high in zip(minimums, maximums, strict=True)]
 
     def _get_height(self, row: int, first: int, end: int) -> float:

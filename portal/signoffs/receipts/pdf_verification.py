@@ -9,6 +9,8 @@ from typing import Any, Final
 
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LANGUAGES, msg
+from portal.lib.pdf.compression import is_same_document, iter_inflated_parts
+from portal.lib.pdf.interpreters import LEGACY, STANDARD, emulate
 from portal.lib.pdf.specimens import Specimens
 from portal.signoffs.receipts import layout_v1
 from portal.signoffs.receipts.pdf import LAYOUTS, list_layout_numbers
@@ -18,12 +20,12 @@ from portal.signoffs.receipts.verification import ReceiptCheck, ReceiptVerificat
 def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> ReceiptVerification:
     """Verify the PDF *data* and the proof *document* embedded in it.
 
-    The PDF is rendered again from the proof and compared byte for byte, which detects any change or addition.
-    Every released layout is tried in each of its languages. If none matches, their specimens show whether
-    the file or this installation is at fault.
+    The PDF is rendered again from the proof and compared byte for byte, apart from its compression. Every
+    released layout is tried in each of its languages, as each Python printed it. If none matches, their
+    specimens show whether the file or this installation is at fault.
     """
     result = verify_proof_document(document, vkey)
-    matches = result.is_valid and data in _render_candidates(document)
+    matches = result.is_valid and _matches_any_rendering(data, document)
     detail = (
         msg("The pages match the portal’s receipt for this answer.")
         if matches
@@ -43,10 +45,19 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
 
 
 def _render_specimen(number: int, proof: Mapping[str, Any]) -> bytes:
-    return b"".join(LAYOUTS[number].render(proof, language) for language in LAYOUTS[number].languages)
+    pdfs = (LAYOUTS[number].render(proof, language) for language in LAYOUTS[number].languages)
+    return b"".join(part for pdf in pdfs for part in iter_inflated_parts(pdf))
 
 
 SPECIMENS: Final = Specimens(Path(__file__).with_name("specimens.json"), _render_specimen)
+
+
+def _matches_any_rendering(data: bytes, document: Mapping[str, Any]) -> bool:
+    for interpreter in (STANDARD, *LEGACY.values()):
+        with emulate(interpreter):
+            if any(pdf and is_same_document(data, pdf) for pdf in _render_candidates(document)):
+                return True
+    return False
 
 
 def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:

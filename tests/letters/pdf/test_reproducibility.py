@@ -15,6 +15,8 @@ from portal.letters.verification.pdf_reader import _serialize_object
 from tests.drafting.letters import ENGLISH, JAPANESE, import_document
 from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
 
+pytestmark = pytest.mark.rendering
+
 
 def document_digest(pdf):
     """Hash every object with its streams decompressed, so that the zlib version does not matter."""

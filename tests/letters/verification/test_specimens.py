@@ -85,6 +85,7 @@ def bypass_sandbox(monkeypatch):
     monkeypatch.setattr(service, "verify_in_subprocess", verify_file)
 
 
+@pytest.mark.rendering
 @pytest.mark.parametrize(
     ("specimens", "numbers"), [(LETTERS, LETTER_LAYOUTS), (RECEIPTS, LAYOUTS)], ids=["letters", "receipts"]
 )
@@ -154,10 +155,10 @@ def test_specimen_that_cannot_be_rendered_counts_as_changed():
     assert replace(LETTERS, render=lambda *_: 1 / 0).is_changed(LAYOUT)
 
 
-def test_another_zlib_changes_the_receipt_specimen_but_not_the_letter_specimen(monkeypatch):
+def test_another_zlib_changes_no_specimen(monkeypatch):
     compress = zlib.compress
     monkeypatch.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
-    assert (LETTERS.is_changed(OLDEST_LAYOUT), RECEIPTS.is_changed(1)) == (False, True)
+    assert (LETTERS.is_changed(OLDEST_LAYOUT), RECEIPTS.is_changed(1)) == (False, False)
 
 
 def test_proof_from_another_log_is_reported_as_such():

@@ -34,6 +34,7 @@ from portal.lib.pdf.canvas import (
     get_sans_family,
     get_serif_family,
 )
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak
 from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfRow, PdfTableStyle, TableBlock
 
@@ -100,7 +101,7 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     has_creators = any(work.creators for work in works)
     has_list_matches = any(work.in_published_list for work in works)
     widths = [44.0 if has_list_matches else 34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if has_identifiers else 0.0]
-    remaining_width = WIDTH - sum(widths)
+    remaining_width = WIDTH - sum_lengths(widths)
     widths[1] = remaining_width * (0.6 if has_creators else 0.47)
     widths[2] = remaining_width - widths[1]
     kind_key = "kind" if letter.record["layout"] < 5 else "type"

@@ -17,9 +17,11 @@ from portal.letters.pdf.page_template import (
     get_leading,
 )
 from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, get_sans_family, get_serif_family
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak
 from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfRow, PdfTableStyle, TableBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
+from portal.lib.pdf.text.unicode_additions import capitalize_first
 
 _SMALL_FONT_THRESHOLD = 60
 """With more names than this (over two pages), the list uses the schedule's smaller font size."""
@@ -74,7 +76,7 @@ def _build_names_table(letter: LayoutContext, named: list[Mapping[str, Any]]) ->
             rows.append(
                 GroupHeading(
                     " / ".join(
-                        _capitalize_first(text)
+                        capitalize_first(text)
                         for _, text in letter.list_translations(categories[member["category"]])
                     )
                 )
@@ -126,10 +128,6 @@ def _arrange_in_columns(
             yield row
         elif row is not None:
             cells += row[:2]
-
-
-def _capitalize_first(text: str) -> str:
-    return text[:1].upper() + text[1:]
 
 
 def _layout_mandate(letter: LayoutContext) -> Iterator[FlowBlock]:
@@ -208,7 +206,7 @@ def _build_officer_block(
     wrapped = [
         (line, style, size) for text, style, size in lines for line in wrap_to_width(text, style, size, width)
     ]
-    height = max(sum(leading if size > 9 else 12 for _, _, size in wrapped) + 6, min_height)
+    height = max(sum_lengths(leading if size > 9 else 12 for _, _, size in wrapped) + 6, min_height)
 
     def paint(canvas: PdfCanvas, x: float, top: float) -> None:
         y = top - 12

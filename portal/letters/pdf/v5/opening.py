@@ -23,6 +23,7 @@ from portal.letters.pdf.v5.letter_text import LetterText
 from portal.letters.pdf.v5.signatories import list_rows
 from portal.letters.pdf.v5.signature import SEAL_SIZE, draw_seal
 from portal.lib.pdf.canvas import GREY, PdfCanvas, get_serif_family
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
 from portal.members.names import get_letter_names
@@ -175,7 +176,7 @@ def _build_japanese_sender(letter: LayoutContext) -> DrawingBlock:
     ]
     seal_space = SEAL_SIZE + 8 if letter.record["association"].get("stamp") else 0.0
     left = WIDTH - seal_space - max(style.width(line) * size / 1000 for line, size, style in lines)
-    text_height = sum(size * 1.55 for _, size, _ in lines)
+    text_height = sum_lengths(size * 1.55 for _, size, _ in lines)
     height = max(text_height, SEAL_SIZE if seal_space else 0.0)
 
     def paint(canvas: PdfCanvas, x: float, top: float) -> None:

@@ -21,8 +21,10 @@ from portal.letters.pdf.page_template import (
 from portal.letters.pdf.v5.conventions import format_date, format_person_name, is_american
 from portal.letters.record.supporters import count_supporters, list_supporters
 from portal.lib.pdf.canvas import BLACK, GREY, HAIRLINE_GREY, Colour, PdfCanvas, get_serif_family
+from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
+from portal.lib.pdf.text.unicode_additions import capitalize_first
 from portal.lib.pdf.text_table import LazyNode
 from portal.members.names import get_letter_names
 
@@ -148,7 +150,11 @@ class _RowsBlock(FlowBlock):
         return [height for row in self.rows for height in row.measure(width)]
 
     def least(self) -> tuple[int, int]:
-        count = len(self.rows) if sum(self.measure(WIDTH)) <= _MAX_UNSPLIT_HEIGHT else min(len(self.rows), 2)
+        count = (
+            len(self.rows)
+            if sum_lengths(self.measure(WIDTH)) <= _MAX_UNSPLIT_HEIGHT
+            else min(len(self.rows), 2)
+        )
         return count, count
 
     def again(self, start: int) -> float:
@@ -195,7 +201,9 @@ def _layout_supporters(letter: LayoutContext, language: str) -> Iterator[FlowBlo
     for style, group in _group_supporters(letter, named) if has_list else ():
         column_counts = {"logos": [3], "compact": [2, 3]}.get(style, [min(len(group), 2)])
         layouts = (list_rows(letter, group, language, style, across) for across in column_counts)
-        yield _build_list(min(layouts, key=lambda rows: sum(row.height for row in rows)), name, language)
+        yield _build_list(
+            min(layouts, key=lambda rows: sum_lengths(row.height for row in rows)), name, language
+        )
 
 
 def _group_supporters(letter: LayoutContext, named: list[_Signatory]) -> list[tuple[str, list[_Signatory]]]:
@@ -303,7 +311,7 @@ def _layout_groups(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
                 if category
                 else _label("no_category", language)
             )
-            yield build_heading(title[:1].upper() + title[1:], language, level=3, size=9.5, colour=INK)
+            yield build_heading(capitalize_first(title), language, level=3, size=9.5, colour=INK)
         rows = list_rows(letter, group, language, style, across)
         yield from (
             rows if letter.layout < 6 else [_build_list(rows, _get_list_name(letter, language), language)]
@@ -366,7 +374,7 @@ def _build_cell(
 
 
 def _measure(lines: Sequence[_Line]) -> float:
-    return sum(line.height for line in lines)
+    return sum_lengths(line.height for line in lines)
 
 
 def _build_row(

@@ -22,6 +22,7 @@ from bidi.algorithm import (
 )
 
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter
+from portal.lib.pdf.text.unicode_additions import get_stand_in
 
 _LevelRun = tuple[int, int, int]
 """A run's embedding level, start and end."""
@@ -41,7 +42,7 @@ def has_right_to_left(text: str) -> bool:
 
 def _resolve_levels(text: str) -> list[int]:
     # The library drops joiners, which would shift the offsets. A combining mark stays with its letter.
-    text = _JOINERS.sub("\u0300", text)
+    text = _JOINERS.sub("\u0300", "".join(map(get_stand_in, text)))
     storage = get_empty_storage()
     level = get_base_level(text)
     storage["base_level"], storage["base_dir"] = level, ("L", "R")[level]

@@ -6,6 +6,7 @@ import unicodedata
 
 from portal.lib.pdf.text import sequences
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter
+from portal.lib.pdf.text.unicode_additions import get_category, get_stand_in
 
 SELECTORS = frozenset([*range(0xFE00, 0xFE10), *range(0xE0100, 0xE01F0)])
 _INVISIBLE = frozenset({"Cc", "Cf", "Cs", "Zl", "Zp"})
@@ -34,7 +35,7 @@ class UnprintableTextError(ValueError):
 
 def escape_for_message(text: str, limit: int = 80) -> str:
     """Prepare *text* for an error message: escape unprintable characters and truncate to *limit*."""
-    safe = "".join(c if unicodedata.category(c) not in _UNPRINTABLE else f"<U+{ord(c):04X}>" for c in text)
+    safe = "".join(c if get_category(c) not in _UNPRINTABLE else f"<U+{ord(c):04X}>" for c in text)
     return safe if len(safe) <= limit else safe[: limit - 1] + "…"
 
 
@@ -49,13 +50,13 @@ def check_printable(text: str) -> None:
     if text.isprintable():  # The fast path, for nearly every string.
         return
     for char in sequences.remove_joiners(text) if get_typesetter() >= Typesetter.V2 else text:
-        if unicodedata.category(char) in _UNPRINTABLE:
+        if get_category(char) in _UNPRINTABLE:
             raise UnprintableTextError(text, char)
 
 
 def is_full_width(char: str) -> bool:
     """Return whether a character is full-width: an ideograph, kana or a full-width form."""
-    return unicodedata.east_asian_width(char) in "WF"
+    return unicodedata.east_asian_width(get_stand_in(char)) in "WF"
 
 
 def needs_shaping(char: str) -> bool:
@@ -73,7 +74,7 @@ def needs_shaping(char: str) -> bool:
         or 0x1100 <= code < 0x1200
         or 0xFB1D <= code < 0xFE00
         or 0xFE70 <= code < 0xFEFF
-        or unicodedata.category(char) in {"Mn", "Mc", "Me"}
+        or get_category(char) in {"Mn", "Mc", "Me"}
     )
 
 
@@ -84,7 +85,7 @@ def continues_cluster(before: str, char: str) -> bool:
     # The vowels and finals of decomposed hangul join their initial consonant.
     if "\u1160" <= char < "\u1200":
         return "\u1100" <= before[-1] < "\u1200"
-    return unicodedata.category(char) in {"Mn", "Mc", "Me"} or (
+    return get_category(char) in {"Mn", "Mc", "Me"} or (
         not "\u3000" <= char <= "\uffff"  # The fast path, for Japanese.
         and get_typesetter() >= Typesetter.V2
         and sequences.continues_sequence(before, char)
@@ -105,7 +106,7 @@ def split_clusters(text: str) -> list[str]:
 def describe_cluster(cluster: str) -> str:
     """Return the character and its code points, or only these if it has nothing to show."""
     codes = format_code_points(cluster)
-    if not cluster or ord(cluster[0]) in SELECTORS or unicodedata.category(cluster[0]) in _INVISIBLE:
+    if not cluster or ord(cluster[0]) in SELECTORS or get_category(cluster[0]) in _INVISIBLE:
         return codes
     return f"{cluster} ({codes})"
 

@@ -34,6 +34,7 @@ from portal.lib.pdf.text.characters import (
 from portal.lib.pdf.text.font_files import FontFace, Glyph, load_face
 from portal.lib.pdf.text.ideographs import choose_ideograph_faces, is_ideograph
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter
+from portal.lib.pdf.text.unicode_additions import get_category, get_stand_in
 
 T = TypeVar("T")
 FontStyle = Literal["serif", "serif-bold", "serif-italic", "sans"]
@@ -147,10 +148,10 @@ class FontFamily:
     def _faces(self, char: str, *, latin: bool = False) -> Iterator[FontFace]:
         """Yield the faces to try for *char*, best first. *latin* means it is next to a Latin word."""
         names = self._names
-        width_class = unicodedata.east_asian_width(char)
+        width_class = unicodedata.east_asian_width(get_stand_in(char))
         if self._has_ambiguous_width(char) and not latin:
             names = [names[1], names[0], *names[2:]]
-        elif self.language in {"zh", "ko"} and width_class in "WF" and unicodedata.category(char) == "Lo":
+        elif self.language in {"zh", "ko"} and width_class in "WF" and get_category(char) == "Lo":
             # Prefer the Chinese or Korean form of a character that is shared with Japanese.
             preferred = _CHINESE if self.language == "zh" else _KOREAN
             names = [preferred, *(name for name in names if name != preferred)]
@@ -161,8 +162,8 @@ class FontFamily:
         """Return whether *char* (a quote, dash or dot) is full-width in Japanese but narrow by Latin."""
         return (
             self.language == "ja"
-            and unicodedata.east_asian_width(char) == "A"
-            and not unicodedata.category(char).startswith("L")
+            and unicodedata.east_asian_width(get_stand_in(char)) == "A"
+            and not get_category(char).startswith("L")
         )
 
     def plain(self, char: str) -> tuple[FontFace, Glyph]:
@@ -404,7 +405,7 @@ def _has_stray_selector(cluster: str, visible: str) -> bool:
         return False
     if visible[0].isascii():
         return not visible.endswith("\u20e3")  # A digit is an emoji only as a keycap.
-    return unicodedata.category(visible[0]) != "So" and ord(visible[0]) not in load_face(_EMOJI).gids
+    return get_category(visible[0]) != "So" and ord(visible[0]) not in load_face(_EMOJI).gids
 
 
 def _is_variation_sequence(text: str) -> bool:
@@ -414,7 +415,7 @@ def _is_variation_sequence(text: str) -> bool:
 
 def _is_latin(char: str) -> bool:
     """Return whether *char* can be part of a Latin word: a letter or digit that is not full-width."""
-    return char.isalnum() and unicodedata.east_asian_width(char) not in "WFA"
+    return char.isalnum() and unicodedata.east_asian_width(get_stand_in(char)) not in "WFA"
 
 
 def get_font_family(style: FontStyle, language: str) -> FontFamily:
@@ -449,7 +450,7 @@ def are_chars_printable(characters: str, style: FontStyle) -> bool:
 
     False means that each text must be checked: a mark, joiner or skin tone is valid only in some contexts.
     """
-    if any(unicodedata.category(char) in {"Mn", "Mc", "Me", "Cf"} for char in characters):
+    if any(get_category(char) in {"Mn", "Mc", "Me", "Cf"} for char in characters):
         return False
     if sequences.has_contextual_forms(characters):
         return False

@@ -14,6 +14,7 @@ from functools import lru_cache
 
 from portal.lib.pdf.text.characters import continues_cluster, is_full_width, split_clusters
 from portal.lib.pdf.text.font_fallback import FontFamily
+from portal.lib.pdf.text.unicode_additions import get_category
 
 # 行頭禁則 (must not start a line): closing marks, full stops, small kana, sound marks,
 # iteration marks and units.
@@ -83,7 +84,7 @@ def _can_break_between(before: str, after: str) -> bool:
 def _last_base_char(part: str) -> str:
     """Return the last character of *part* that is not a combining mark."""
     for char in reversed(part):
-        if not unicodedata.combining(char) and unicodedata.category(char) != "Mn":
+        if not unicodedata.combining(char) and get_category(char) != "Mn":
             return char
     return part[-1]
 
