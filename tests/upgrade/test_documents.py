@@ -23,6 +23,8 @@ from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from tests.cli import runner
 from tests.upgrade.conftest import BASELINES, run_command
 
+pytestmark = pytest.mark.rendering
+
 RECEIPT_KINDS = {
     "cbf6230": ("approve", "reservation", "abstain", "decline", "withdraw", "recorded"),
     "8d64eb5a": ("approve", "abstain", "unnamed"),

@@ -174,6 +174,11 @@ class SignoffForm(StepUpForm):
         self.section.data, self.reservation.data = reservation.get("section_id"), reservation.get("text", "")
         self.fill_consents(content["consents"])
 
+    def take_back(self) -> None:
+        """Clear every consent. Only programs written for version 0.1 call this."""
+        self.text.data = self.mandate.data = self.corrections.data = False
+        self.naming.data = self.listing.data = None
+
     def require_title(self) -> None:
         """Have the browser ask for the job title, on pages that show the field."""
         self.title.flags.required = True

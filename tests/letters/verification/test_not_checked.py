@@ -103,6 +103,7 @@ def test_verify_page_gives_no_verdict_if_the_file_could_not_be_checked(app, monk
     ] == []
 
 
+@pytest.mark.integration  # `make test` relaxes these limits.
 def test_upload_check_has_a_short_timeout_and_offline_check_a_long_one(file, monkeypatch, app):
     timeouts = []
     monkeypatch.setattr(subprocess, "run", lambda *_, timeout, **__: timeouts.append(timeout) or fail(KILLED))
