@@ -97,7 +97,8 @@ def capture_signing(member: Person) -> None:
 
 
 def approve_letter(member: Person) -> None:
-    """Sign on the open signing page, with the default consents."""
+    """Sign on the open signing page, choosing to be named publicly."""
+    member.page.get_by_label("Name us publicly").check()
     member.enters_password()
     member.clicks("Approve and sign")
     member.sees("This is your receipt.")

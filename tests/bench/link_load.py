@@ -76,7 +76,7 @@ def _sign(topology: Topology, inbox: Inbox, number: int) -> tuple[str, str]:
     browser = Browser(topology.url, topology.trust, "", address=SimulatedUsers.source_address(number))
     link, codes, key = inbox.links[_get_address(number)], inbox.codes[_get_address(number)], new_id()
     answer = read_defaults(browser.get(link).text) | {"title": "Counsel", "task": "", "key": key}
-    fields = hidden_fields(browser.post(link, answer).text)
+    fields = hidden_fields(browser.post(link, answer | {"naming": "public"}).text)
     receipt = browser.post(f"{link}/code", fields | {"email_code": codes.get(timeout=TIMEOUT)}).location
     assert "This is your receipt." in browser.get(receipt).text
     return key, receipt.removeprefix("/signoffs/")

@@ -52,6 +52,10 @@ def test_sign_button_is_visible_on_phone_and_signs_without_javascript(
         assert field["y"] + field["height"] <= bar["y"], "the focused field is covered"
         page.get_by_label("Your job title").fill("General Counsel")
         button.click()
+        expect(page.get_by_label("Name us publicly")).to_be_focused()
+        expect(page.get_by_label("Do not name us")).to_be_in_viewport()
+        page.get_by_label("Do not name us").check()
+        button.click()
         enter_code(page, "Confirm and sign")
         page.get_by_text("This is your receipt.").wait_for()
 

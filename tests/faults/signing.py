@@ -122,7 +122,7 @@ class LinkSigners(SimulatedUsers):
         page = read_defaults(_require_page(browser.get(link)))
         # If the lost answer closed the vote, the page no longer has the answer's fields.
         fields = self._forms.setdefault(key, page) | page | {"title": "Counsel", "task": "", "key": key}
-        fields = hidden_fields(_require_page(browser.post(link, fields)))
+        fields = hidden_fields(_require_page(browser.post(link, fields | {"naming": "public"})))
         while True:
             try:
                 code = codes.get(timeout=EMAIL_TIMEOUT)

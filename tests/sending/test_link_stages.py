@@ -25,6 +25,7 @@ from tests.application.html_checks import ValidatingClient
 from tests.sending.conftest import LETTER, LINES
 from tests.signoffs.requests.helpers import anonymous_actor, configure
 from tests.support.sessions import restore_step_up
+from tests.support.signing import choose_naming
 
 JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
 
@@ -70,7 +71,7 @@ class Visitor:
         form = next(button.iterancestors("form"))
         action = button.get("formaction") or form.action or self.path
         return self._show(
-            self.client.post(action, data=dict(form.form_values()) | fields, follow_redirects=True)
+            self.client.post(action, data=choose_naming(form) | fields, follow_redirects=True)
         )
 
     def enter_code(self, label="Continue"):

@@ -54,7 +54,7 @@ class Visitor:
 
     def ask(self, status=200, **changes):
         """Submit a request to sign, with `DETAILS` as the defaults."""
-        return self.submit(status, **{**DETAILS, **changes})
+        return self.submit(status, **{**DETAILS, "naming": "public", **changes})
 
     def confirm(self, status=200):
         return self.submit(status, email_code=re.search(r"\b\d{6}\b", read_emails("signoffs/code")[-1])[0])

@@ -75,6 +75,8 @@ def restrict_consent_choices(form: Form, frame: Mapping[str, Any], member_id: st
             field.data = fit_consents({field.name: field.data}, frame["addressee"])[field.name]
     if member_id in list_issuer_ids(frame):
         form.naming.choices = [("public", _l("Name us publicly as a joint issuer"))]
+        if form.naming.data is None:
+            form.naming.data = "public"
 
 
 class SignoffForm(StepUpForm):
@@ -115,6 +117,7 @@ class SignoffForm(StepUpForm):
             ("addressee", _l("Name us to the recipients only")),
             ("unnamed", _l("Do not name us")),
         ],
+        render_kw={"required": True},
         validate_choice=False,
     )
     listing = RadioField(
@@ -189,11 +192,11 @@ class SignoffForm(StepUpForm):
         self.fill_consents(consents)
 
     def fill_consents(self, consents: Mapping[str, Any] | None) -> None:
-        """Select these consents, or the defaults.
+        """Select these consents. Without any, the signer has to choose how the company is named.
 
         A restricted listing is selected as such, so that it does not follow a wider naming choice.
         """
-        consents = consents or {"naming": "public", "corrections": True}
+        consents = consents or {"naming": None, "corrections": True}
         self.naming.data, self.corrections.data = consents["naming"], consents["corrections"]
         listing = consents.get("listing", LIKE_NAMING)
         self.listing.data = LIKE_NAMING if listing == consents["naming"] == "public" else listing
@@ -224,12 +227,12 @@ class SignoffForm(StepUpForm):
 
     def get_consents(self) -> dict[str, Any]:
         """Return the consents as entered."""
-        listing = self.listing.data
+        listing, like_naming = self.listing.data, _LISTING_BY_NAMING.get(self.naming.data, "withheld")
         return {
             "text": self.text.data,
             "mandate": self.mandate.data,
             "naming": self.naming.data,
-            "listing": _LISTING_BY_NAMING.get(self.naming.data) if listing == LIKE_NAMING else listing,
+            "listing": like_naming if listing == LIKE_NAMING else listing,
             "corrections": bool(self.corrections.data),
         }
 

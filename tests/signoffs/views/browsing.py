@@ -3,6 +3,7 @@
 import lxml.html
 
 from tests.signoffs.views.test_links import EMAIL, Signer, read_secrets
+from tests.support.signing import choose_naming
 
 
 class Page:
@@ -25,7 +26,7 @@ class Page:
         button_field = {button.get("name"): button.get("value")} if button.get("name") else {}
         data = {
             name: value
-            for name, value in (dict(form.form_values()) | button_field | typed).items()
+            for name, value in (choose_naming(form) | button_field | typed).items()
             if value is not None
         }
         response = self.client.post(

@@ -45,7 +45,7 @@ class Signer:
     def start(self, status=200, **answer):
         """Press "Approve and sign" and return the next page."""
         fields = read_defaults(self.client.get(self.path).text) | {"title": "General Counsel", "task": ""}
-        response = self.client.post(self.path, data=fields | answer)
+        response = self.client.post(self.path, data={"naming": "public"} | fields | answer)
         assert response.status_code == status, response.text[:4000]
         return response.text
 
@@ -56,7 +56,8 @@ class Signer:
         return self.client.post(f"{self.path}/code", data=data, follow_redirects=True)
 
     def send(self, page, path, **fields):
-        return self.client.post(path, data=read_defaults(page.text) | fields, follow_redirects=True)
+        data = {"naming": "public"} | read_defaults(page.text) | fields
+        return self.client.post(path, data=data, follow_redirects=True)
 
 
 def request_signer(site, round_id):
@@ -141,7 +142,7 @@ def test_link_without_code_shows_letter_but_no_answers(site, round_id):
     response = signer.client.get(signer.path)
     assert response.headers["Referrer-Policy"] == "strict-origin"
     assert "Thank you for your help." in response.text
-    assert read_defaults(response.text)["naming"] == "public"
+    assert "naming" not in read_defaults(response.text)
     for secret in ("Company 1", "/signoffs/", EMAIL, "Companies that have signed"):
         assert secret not in response.text
     assert signer.client.get(f"{signer.path}/code").location == signer.path

@@ -63,7 +63,7 @@ def upload_logo(site, n, colour):
 
 def sign(site, round_id, n, **fields):
     path, signatory = f"/rounds/{round_id}/sign", site.member(n)
-    site.post(signatory, path, **read_defaults(site.get(signatory, path)) | fields)
+    site.post(signatory, path, **read_defaults(site.get(signatory, path)) | {"naming": "public"} | fields)
 
 
 def get_installation(site):
@@ -114,7 +114,7 @@ def test_signoff_is_rejected_if_logo_changed_since_display(site):
     round_id, signer = open_round_with_style(site, "logos"), site.member(0)
     path = f"/rounds/{round_id}/sign"
     old = upload_logo(site, 0, "red")
-    fields = read_defaults(site.get(signer, path))
+    fields = read_defaults(site.get(signer, path)) | {"naming": "public"}
     new = upload_logo(site, 0, "blue")
     page = site.post(signer, path, 422, **fields).text
     assert page.count("or the company’s logo, has changed") == 1

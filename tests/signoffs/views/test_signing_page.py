@@ -51,10 +51,13 @@ def upload(site, round_id, text="Title\nCloud Station\nPaper Moon"):
     return hidden_fields(site.get(signatory, preview.location))
 
 
-def test_signing_with_defaults_records_all_consents_and_page_keeps_last_choice(site):
+def test_first_signature_needs_a_naming_choice_and_page_keeps_last_choice(site):
     round_id, signatory = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
-    site.post(signatory, path, **read_defaults(site.get(signatory, path)))
+    defaults = read_defaults(site.get(signatory, path))
+    assert "<li>Choose how your company" in site.client(signatory).post(path, data=defaults).text
+    assert get_answer(site, round_id) is None
+    site.post(signatory, path, **defaults, naming="public")
     assert get_answer(site, round_id).consents.as_json() == {
         "text": True,
         "mandate": True,
