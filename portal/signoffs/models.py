@@ -287,6 +287,32 @@ class Signoff(Base):
     )
 
 
+class DeferredSignoff(Base):
+    """A late signature that the officer was not shown. It counts in the next supplement instead."""
+
+    __tablename__ = "deferred_signoff"
+
+    round_id: Mapped[str] = mapped_column(Id, primary_key=True)
+    member_id: Mapped[str] = mapped_column(Id, primary_key=True)
+    copy_id: Mapped[str] = mapped_column(Id, comment="ID reserved for its sign-off in the next round")
+
+    __table_args__ = (
+        sa.ForeignKeyConstraint(
+            ["round_id", "member_id"],
+            ["roll_entry.round_id", "roll_entry.member_id"],
+            name="fk_deferred_signoff_roll_entry",
+        ),
+    )
+
+
+def is_deferred(signoff: Any) -> sa.Exists:
+    """Return the condition that the company of *signoff* (the model or an alias) waits for the next round."""
+    query = sa.exists().where(
+        DeferredSignoff.round_id == signoff.round_id, DeferredSignoff.member_id == signoff.member_id
+    )
+    return query.correlate_except(DeferredSignoff)
+
+
 class PreparedAnswer(Base):
     """A non-binding answer that one person prepared for another to sign. Only the latest is used."""
 
@@ -397,6 +423,7 @@ append_only(DeadlineChange.__table__)
 append_only(Reminder.__table__)
 append_only(RollEntry.__table__)
 append_only(Signoff.__table__)
+append_only(DeferredSignoff.__table__)
 append_only(PreparedAnswer.__table__)
 append_only(Countersignature.__table__)
 append_only(RoundSnapshot.__table__)

@@ -38,6 +38,7 @@ APPEND_ONLY_TABLES = {
         "countersignature",
         "reservation",
         "round_snapshot",
+        "deferred_signoff",
     ),
     *("amendment", "objection", "correction", "heard_answer", "heard_outcome", "prepared_answer"),
     # what was voted on, and what was issued
