@@ -19,9 +19,11 @@ from portal.dashboard.company_table import load_all_companies
 from portal.dashboard.filters import get_answer
 from portal.dashboard.last_contact import LastContact
 from portal.dashboard.progress import BoardRow
+from portal.drafting import service as drafting
 from portal.evidence import service as evidence
 from portal.letters.bundles import archive
 from portal.members import service as members
+from portal.sending.sign_on.queue import find_queue
 from portal.tasks import service as tasks
 from portal.tasks.service import (
     NextLink,
@@ -107,6 +109,21 @@ def write_board_csv(
     return spreadsheet_export.write_safe_csv([header, *rows])
 
 
+def write_supporters_csv(session: Session, act: Actor, *, campaign_id: str, letter_id: str = "") -> bytes:
+    """Return the supporters of a campaign, or of one of its letters, as CSV. Empty if there are none."""
+    queues = (
+        find_queue(session, act, letter_id=letter.id)
+        for letter in drafting.list_letters(session, act, campaign_id=campaign_id)
+        if not letter.supplements and letter_id in {"", letter.id}
+    )
+    rows = [row.as_json() for queue in queues if queue for row in queue.rows]
+    return (
+        spreadsheet_export.write_safe_csv([list(rows[0]), *(list(row.values()) for row in rows)])
+        if rows
+        else b""
+    )
+
+
 def _format_time(at: datetime | None) -> str:
     return at.isoformat(timespec="seconds") if at else ""
 
@@ -187,6 +204,8 @@ def _collect_files(session: Session, act: Actor, *, campaign_id: str) -> dict[st
             write_exhibits_csv, evidence.list_exhibits(session, act, campaign_id=campaign_id)
         ),
     }
+    if supporters := write_supporters_csv(session, act, campaign_id=campaign_id):
+        paths["supporters.csv"] = lambda: supporters
     submissions = works.get_latest_submissions(session, campaign_id)
     names = members.member_names(session, list(submissions))
     for number, (member_id, submission) in enumerate(sorted(submissions.items()), start=1):

@@ -12,11 +12,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, Factor, FactorKind, require_permission
 from portal.core.errors import Conflict, StaleDataError
@@ -27,11 +29,12 @@ from portal.drafting import service as drafting
 from portal.identity.people.email_addresses import address_key
 from portal.members.registry.supporters import create_supporters
 from portal.signoffs import tally
+from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers.entry import describe_printed
 from portal.signoffs.answers.service import NewSignoff, build_signoff_row, record_signoff, store_signoffs
 from portal.signoffs.consents import Consents, Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
-from portal.signoffs.models import SUPPORTER_KIND, Decision, RollEntry, Round
+from portal.signoffs.models import IS_MEMBER, SUPPORTER_KIND, Decision, RollEntry, Round, Signoff
 from portal.signoffs.preconditions import CLOSED_MESSAGE, SubmissionRef, require_open, validate_answer_content
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
 from portal.signoffs.requests import dispatch
@@ -39,8 +42,15 @@ from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.frame import restrict_to_supporter, takes_supporters
 from portal.signoffs.rounds.opening import add_to_roll
-from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, get_roll, get_round_row
+from portal.signoffs.rounds.queries import (
+    build_round_view,
+    get_revision_by_digest,
+    get_roll,
+    get_round_row,
+    to_roll_line,
+)
 from portal.signoffs.rounds.roll import serialize_roll_line
+from portal.signoffs.sign_on import entries
 
 
 @dataclass(frozen=True)
@@ -77,10 +87,21 @@ class AcceptedAnswer(NamedTuple):
 
 @dataclass(frozen=True)
 class Supporter:
-    """A supporter's names and location (``line``) and its current signature, with signer and consents."""
+    """A supporter's names and location (``line``) and its last answer, with signer and consents.
+
+    In the ``state`` ``waits``, the signature counts once a correction's objection period ends. ``left_out``
+    means that it did not sign the current text and no longer can.
+    """
 
     line: RollLine
     signoff: SignoffView
+    printed: SignoffView | None = None
+    """The signature as far as staff have accepted its entry, or None if it does not count."""
+    state: Literal["signed", "waits", "sign_again", "left_out", "withdrawn"] = "signed"
+
+    @property
+    def has_unreviewed_entry(self) -> bool:
+        return self.printed is not None and self.printed != self.signoff
 
 
 def list_supporters(session: Session, act: Actor, *, round_id: str) -> tuple[Supporter, ...]:
@@ -88,7 +109,68 @@ def list_supporters(session: Session, act: Actor, *, round_id: str) -> tuple[Sup
     require_permission(act, Permission.board_read)
     lines = {line.member_id: line for line in get_roll(session, round_id, supporters=True)}
     signoffs = tally.list_supporter_signoffs(session, round_id, act.at)
-    return tuple(Supporter(lines[signoff.member_id], signoff) for signoff in signoffs)
+    return tuple(
+        Supporter(lines[signoff.member_id], signoff, printed)
+        for signoff, printed in zip(signoffs, entries.restrict_entries(session, signoffs), strict=True)
+    )
+
+
+def list_all_supporters(session: Session, act: Actor, *, round_id: str) -> list[Supporter]:
+    """Return the supporters of this round and its letter's earlier ones, except voided ones. Staff only."""
+    row = get_round_row(session, round_id)
+    signed = {
+        supporter.signoff.id: supporter for supporter in list_supporters(session, act, round_id=round_id)
+    }
+    query = (
+        sa.select(RollEntry, Signoff)
+        .join_from(RollEntry, Signoff)
+        .join(Round, Round.id == RollEntry.round_id)
+    )
+    query = query.where(Round.letter_id == row.letter_id, Round.number <= row.number, ~IS_MEMBER)
+    history = session.execute(query.order_by(Signoff.member_id, Round.number, Signoff.sequence))
+    latest = {line.member_id: (line, answer) for line, answer in history}
+    signoffs = tally.to_signoff_views(session, (answer for _, answer in latest.values()))
+    uncounted = {old.member_id: old for old in signoffs if old.round_id == round_id and old.id not in signed}
+    validities = tally.get_answer_validities(session, round_id, uncounted, act.at)
+    return [
+        signed.get(signoff.id)
+        or _describe_absence(row, to_roll_line(line), signoff, validities.get(line.member_id))
+        for (line, _), signoff in zip(latest.values(), signoffs, strict=True)
+        if not signoff.voided
+    ]
+
+
+def _describe_absence(
+    row: Round, line: RollLine, last: SignoffView, validity: AnswerValidity | None
+) -> Supporter:
+    if not last.approves:
+        return Supporter(line, last, state="withdrawn")
+    if validity is AnswerValidity.waits:
+        return Supporter(line, last, state="waits")
+    can_sign = row.closed_at is None and takes_supporters(row.frame)
+    return Supporter(line, last, state="sign_again" if can_sign else "left_out")
+
+
+def list_awaited_supporters(session: Session, act: Actor, *, round_id: str) -> tuple[Supporter, ...]:
+    """Return the supporters that signed an earlier text of the letter but not this round's. Staff only."""
+    everyone = list_all_supporters(session, act, round_id=round_id)
+    return tuple(supporter for supporter in everyone if supporter.state in {"sign_again", "left_out"})
+
+
+def accept_entry(session: Session, act: Actor, *, round_id: str, signoff_id: str) -> None:
+    """Let the letter print a supporter's changed entry. Safe to repeat.
+
+    Raises `Conflict` once an officer has countersigned, or if the sign-off is no longer the current one.
+    """
+    if not _lock_round(session, act, round_id).can_resolve_reservations:
+        raise Conflict(CLOSED_MESSAGE)
+    current = {
+        supporter.signoff.id: supporter for supporter in list_supporters(session, act, round_id=round_id)
+    }
+    if signoff_id not in current:
+        raise Conflict(msg("The supporter has answered again. Check its entry."))
+    if current[signoff_id].has_unreviewed_entry:
+        log.append(session, act, entries.ENTRY_ACCEPTED, signoff_id, {"round": round_id})
 
 
 def accept_answers(

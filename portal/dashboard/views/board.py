@@ -32,8 +32,13 @@ def export(campaign_id: str) -> ResponseReturnValue:
     """Export all pages of the table of companies as CSV, with the URL's filters and sort order.
 
     The arguments ``letter`` and ``round`` select the table; the default is the campaign's current one.
+    ``table=supporters`` exports the supporters instead.
     """
     act = current_actor()
+    if request.args.get("table") == "supporters":
+        scope = {"campaign_id": campaign_id, "letter_id": request.args.get("letter", "")}
+        data = db.read(exports.write_supporters_csv, act, **scope)
+        return make_download_response(data, "supporters.csv", "text/csv")
     if letter_id := request.args.get("letter"):
         status = db.read(get_table_status, act, campaign_id, letter_id, request.args.get("round"))
     else:

@@ -18,6 +18,7 @@ from portal.core.permissions import Permission
 from portal.dashboard.views.base import bp
 from portal.sending.sign_on import queue, review
 from portal.signoffs import service as signoffs
+from portal.signoffs.supporters import accept_entry
 from portal.web.access import route
 from portal.web.components.tables import get_page_bounds
 from portal.web.context import current_actor
@@ -60,7 +61,7 @@ def load_sign_on_section(act: Actor, round_: signoffs.RoundView) -> SignOnSectio
     return SignOnSection(
         letter_queue,
         _paginate(letter_queue.requests, "requests_page", round_.id),
-        _paginate(letter_queue.supporters, "supporters_page", round_.id),
+        _paginate(letter_queue.rows, "supporters_page", round_.id),
     )
 
 
@@ -93,6 +94,14 @@ def _decide(act: Actor, letter_id: str) -> None:
                 review.accept_for_member, act, letter_id=letter_id, request_id=request_id, member_id=member_id
             )
         )
+    elif "entry" in form:
+        round_id, _, signoff_id = form["entry"].partition(":")
+        db.run(accept_entry, act, round_id=round_id, signoff_id=signoff_id)
+        flash_message(msg("Changed entry accepted."))
+    elif distinct := form.getlist("distinct"):
+        _report(
+            db.run(review.accept_requests, act, letter_id=letter_id, request_ids=distinct, are_distinct=True)
+        )
     elif until := parse_instant(form.get("unflagged_until", "")):
         _report(db.run(review.accept_unflagged, act, letter_id=letter_id, until=until))
     elif not ids:
@@ -121,6 +130,6 @@ def _report(outcome: review.Outcome) -> None:
 
 @route(bp, "/sign-on-requests/<request_id>/logo.png", Permission.board_read)
 def sign_on_logo(request_id: str) -> ResponseReturnValue:
-    """Return the logo of a pending request, as it would be printed."""
+    """Return the logo of a pending request or changed entry, as it would be printed."""
     digest = db.read(queue.get_logo_file, current_actor(), request_id=request_id)
     return Response(current_installation().files.get(digest), mimetype="image/png")

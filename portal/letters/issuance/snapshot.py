@@ -81,7 +81,7 @@ def _build_supporters(
     supporters: Sequence[Supporter], frozen: IssuanceSnapshot, zone: str
 ) -> list[records.Signatory]:
     """Return the supporters in the letter's order. They have no category, so the names decide."""
-    signoffs = {supporter.line.member_id: supporter.signoff for supporter in supporters}
+    signoffs = {supporter.line.member_id: supporter.printed for supporter in supporters if supporter.printed}
     lines = names.sort_members([supporter.line for supporter in supporters], frozen.frame["order"])
     return [_build_signatory(line, signoffs[line.member_id], frozen, zone) for line in lines]
 

@@ -25,13 +25,18 @@ from portal.members.service import MemberView, list_members
 from portal.sending.matching import get_name_keys, list_possible_members
 from portal.sending.signers import Signer
 from portal.signoffs import tally
+from portal.signoffs.consents import Naming
+from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.dto import RoundView
+from portal.signoffs.models import Signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.frame import list_issuer_ids, takes_supporters
 from portal.signoffs.rounds.queries import get_roll, get_round_row, list_letter_rounds
 from portal.signoffs.sign_on.links import get_link
 from portal.signoffs.sign_on.models import RequestState, SignOnRequest
-from portal.signoffs.supporters import SignOnAnswer, Supporter, find_signed_text, list_supporters
+from portal.signoffs.supporters import SignOnAnswer, Supporter, find_signed_text, list_all_supporters
 
 _FREE_MAIL_HOSTS: Final = frozenset(
     "126 163 aol daum docomo ezweb fastmail gmail gmx googlemail hotmail icloud live msn naver "  # noqa: SIM905
@@ -57,6 +62,10 @@ class PendingRequest:
     """The name of another request or supporter that may be the same organisation."""
     members: Sequence[MemberView]
     can_answer_for: Sequence[MemberView]
+    is_mentioned: bool = False
+    """Whether the text mentions the organisation, although it withholds its name from the public."""
+    is_repeat: bool = False
+    """Whether a listed supporter has both this name and this address. Staff cannot overrule that."""
 
     @property
     def flags(self) -> list[str]:
@@ -67,8 +76,46 @@ class PendingRequest:
             "member": self.members,
             "free_mail": is_free_mail(self.answer.email),
             "logo": self.answer.logo,
+            "mentioned": self.is_mentioned,
         }
         return [flag for flag, applies in conditions.items() if applies]
+
+
+@dataclass(frozen=True)
+class SupporterRow:
+    """A supporter in any state, with its latest round and its current signer, who may have been erased."""
+
+    supporter: Supporter
+    round: RoundView
+    name: str = ""
+    email: str = ""
+
+    @property
+    def needs_review(self) -> bool:
+        return self.supporter.has_unreviewed_entry and self.round.can_resolve_reservations
+
+    @property
+    def is_listed(self) -> bool:
+        """Whether it is printed, or may still be by using its personal link."""
+        can_return = not self.round.frozen_at and takes_supporters(self.round.frame)
+        has_left = self.supporter.state == "withdrawn" and self.supporter.signoff.round_id != self.round.id
+        return self.supporter.state == "signed" or (can_return and not has_left)
+
+    def as_json(self) -> dict[str, str]:
+        """Return the columns of the exports."""
+        line, signoff = self.supporter.line, self.supporter.signoff
+        return {
+            "id": line.member_id,
+            "round_id": self.round.id,
+            "organisation": line.names[line.language],
+            "location": line.location,
+            "state": self.supporter.state,
+            "naming": signoff.consents.naming.value if signoff.consents else "",
+            "signer_name": self.name,
+            "signer_email": self.email,
+            "signoff_id": signoff.id,
+            "answered_at": signoff.at.isoformat(timespec="seconds"),
+        }
 
 
 @dataclass(frozen=True)
@@ -85,6 +132,8 @@ class Queue:
     supporters: Sequence[Supporter]
     listed: _NameIndex
     """The names of the organisations that are printed on the letter, or still may be."""
+    rows: Sequence[SupporterRow] = ()
+    """Every supporter, starting with those that need attention. ``supporters`` has only those that count."""
 
     @property
     def unflagged(self) -> list[PendingRequest]:
@@ -107,10 +156,9 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
     rounds = [original, *_list_supplement_rounds(session, original, issue.reference)] if issue else [original]
     gathering = next((view for view in rounds if not _is_sealed(session, view)), None)
     is_issued = gathering is not original
-    supporters = [
-        supporter for view in rounds for supporter in list_supporters(session, act, round_id=view.id)
-    ]
-    listed = _index_names(session, rounds, supporters)
+    rows = _load_supporter_rows(session, act, rounds)
+    supporters = [row.supporter for row in rows if row.supporter.state == "signed"]
+    listed = _index_names(session, rounds, rows)
     return Queue(
         original,
         gathering,
@@ -119,12 +167,15 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
         _load_requests(session, act, original, gathering, supporters, listed),
         supporters,
         listed,
+        rows,
     )
 
 
 def get_logo_file(session: Session, act: Actor, *, request_id: str) -> str:
-    """Return the file digest of a pending request's logo. Raises `NotFound`."""
+    """Return the digest of the logo of a pending request or a supporter's sign-off. Raises `NotFound`."""
     require_permission(act, Permission.board_read)
+    if (signoff := session.get(Signoff, request_id)) and signoff.act.get("supporter") and signoff.logo:
+        return str(signoff.logo["file"])
     row = session.get(SignOnRequest, request_id)
     if row is None or row.state is not RequestState.pending or not row.logo:
         raise NotFound
@@ -145,17 +196,29 @@ def _is_sealed(session: Session, view: RoundView) -> bool:
     return issue is not None and issue.sealed_at is not None
 
 
-def _index_names(
-    session: Session, rounds: Sequence[RoundView], supporters: Sequence[Supporter]
-) -> _NameIndex:
-    """Index everyone who is printed, or who may still be printed by using a personal link."""
+def _load_supporter_rows(session: Session, act: Actor, rounds: Sequence[RoundView]) -> list[SupporterRow]:
+    latest = {
+        supporter.line.member_id: (supporter, view)
+        for view in rounds
+        for supporter in list_all_supporters(session, act, round_id=view.id)
+    }
+    query = (
+        sa.select(SignatureRequest).filter_by(revoked_at=None).where(SignatureRequest.member_id.in_(latest))
+    )
+    signers = {row.member_id: (row.name, row.email) for row in session.scalars(query)} if latest else {}
+    rows = [SupporterRow(*pair, *signers.get(key, ("", ""))) for key, pair in latest.items()]
+    return sorted(rows, key=lambda row: (not row.needs_review, row.supporter.state != "sign_again"))
+
+
+def _index_names(session: Session, rounds: Sequence[RoundView], rows: Sequence[SupporterRow]) -> _NameIndex:
+    """Index the members that were asked, and the supporters that are printed or still may be."""
     index = _NameIndex()
     for view in rounds:
-        unissued = () if view.frozen_at else get_roll(session, view.id, supporters=True)
-        for line in (*get_roll(session, view.id), *unissued):
+        for line in get_roll(session, view.id):
             index.add(line.names)
-    for supporter in supporters:
-        index.add(supporter.line.names)
+    for row in rows:
+        if row.is_listed:
+            index.add(row.supporter.line.names, row.supporter.line.location, row.email)
     return index
 
 
@@ -200,21 +263,32 @@ def _load_requests(
         [(answer.organisation, answer.email) for answer in answers.values()],
         [(name, _get_email(supporter)) for supporter in supporters for name in supporter.line.names.values()],
     )
+    mentioned = _find_mentioned(session, original, answers.values())
     unanswered = _list_unanswered_ids(session, act, gathering)
     return [
         PendingRequest(
             request_id,
             answer,
             answer.shown not in current,
-            listed.find(answer.organisation),
+            listed.find(answer.organisation, answer.location, answer.email),
             resembles,
             similar,
             [member for member in similar if member.id in unanswered and answer.shown in current],
+            answer.organisation in mentioned,
+            listed.is_repeat(answer),
         )
         for (request_id, answer), resembles, similar in zip(
             answers.items(), lookalikes, _match_members(session, act, list(answers.values())), strict=True
         )
     ]
+
+
+def _find_mentioned(session: Session, view: RoundView, answers: Iterable[SignOnAnswer]) -> set[str]:
+    """Return the names that the text mentions, among those to be withheld from the public."""
+    if not (names := [answer.organisation for answer in answers if answer.naming is not Naming.public]):
+        return set()
+    document = drafting.load_revision(session, view.revision_id).document
+    return {mention.term for mention in Matcher(names).find(document.as_json())}
 
 
 def _to_answer(row: SignOnRequest) -> SignOnAnswer:
@@ -263,7 +337,11 @@ def _list_unanswered_ids(session: Session, act: Actor, view: RoundView | None) -
         *tally.get_latest_answers(session, view.id),
         *tally.list_members_with_withdrawals(session, view.id),
     }
-    return {line.member_id for line in get_roll(session, view.id)} - answered_ids
+    return (
+        {line.member_id for line in get_roll(session, view.id)}
+        - answered_ids
+        - set(list_issuer_ids(view.frame))
+    )
 
 
 def _get_domain(email: str) -> str:
@@ -281,15 +359,32 @@ class _NameIndex:
     """The organisations on a letter. "Nova" and "Nova Ltd" are the same one, but "Nova GmbH" is another."""
 
     def __init__(self) -> None:
-        self._names: dict[str, Mapping[str, str]] = {}
+        self._entries: dict[str, list[tuple[Mapping[str, str], str, str]]] = defaultdict(list)
 
-    def add(self, names: Mapping[str, str]) -> None:
-        """Record an organisation's names, which are keyed by language."""
-        self._names |= {key: names for name in names.values() for key in get_name_keys(name)[0]}
+    def add(self, names: Mapping[str, str], location: str = "", email: str = "") -> None:
+        """Record an organisation's names, which are keyed by language, and a supporter's details."""
+        for key in {key for name in names.values() for key in get_name_keys(name)[0]}:
+            self._entries[key].append((names, location.casefold(), address_key(email)))
 
-    def find(self, name: str) -> Mapping[str, str] | None:
-        """Return the names of the recorded organisation that *name* refers to."""
-        return next((self._names[key] for key in sorted(get_name_keys(name)[1]) if key in self._names), None)
+    def find(self, name: str, location: str = "", email: str = "") -> Mapping[str, str] | None:
+        """Return the names of the recorded organisation that *name* refers to.
+
+        A namesake with another location and another email domain is a different organisation.
+        """
+        for names, place, address in self._list_namesakes(name):
+            is_elsewhere = place and location and place != location.casefold()
+            if not is_elsewhere or _get_domain(address) == _get_domain(email):
+                return names
+        return None
+
+    def is_repeat(self, answer: SignOnAnswer) -> bool:
+        """Return True if a supporter of this name has the same signer's address."""
+        return address_key(answer.email) in {
+            address for *_, address in self._list_namesakes(answer.organisation)
+        }
+
+    def _list_namesakes(self, name: str) -> list[tuple[Mapping[str, str], str, str]]:
+        return [entry for key in sorted(get_name_keys(name)[1]) for entry in self._entries.get(key, ())]
 
 
 def _find_lookalikes(entries: Sequence[tuple[str, str]], others: Iterable[tuple[str, str]]) -> list[str]:

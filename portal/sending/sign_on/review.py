@@ -21,6 +21,7 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.identity.people.email_addresses import address_key
 from portal.letters.supplements import get_or_open_round
 from portal.notifications import outbox
 from portal.sending.sign_on.queue import PendingRequest, Queue, find_queue
@@ -38,10 +39,15 @@ class Outcome:
     skipped: Sequence[str] = ()
 
 
-def accept_requests(session: Session, act: Actor, *, letter_id: str, request_ids: Collection[str]) -> Outcome:
-    """Accept requests as supporters, the oldest first. Raises `Conflict` with the queue's obstacle."""
+def accept_requests(
+    session: Session, act: Actor, *, letter_id: str, request_ids: Collection[str], are_distinct: bool = False
+) -> Outcome:
+    """Accept requests as supporters, the oldest first. Raises `Conflict` with the queue's obstacle.
+
+    With *are_distinct*, staff state that suspected duplicates are different organisations.
+    """
     queue = _lock_queue(session, act, letter_id)
-    return _accept(session, act, queue, _select(queue, request_ids))
+    return _accept(session, act, queue, _select(queue, request_ids), are_distinct=are_distinct)
 
 
 def accept_unflagged(session: Session, act: Actor, *, letter_id: str, until: datetime) -> Outcome:
@@ -76,10 +82,20 @@ def reject_requests(session: Session, act: Actor, *, letter_id: str, request_ids
     _record_decision(
         session, act, queue, RequestState.rejected, dict.fromkeys(request.id for request in selected)
     )
-    context = {"subject": dict(queue.original.subject)}
-    outbox.enqueue_messages(
-        session, [_build_email(act, request, "signoffs/sign_on_rejected", context) for request in selected]
-    )
+    signers = {address_key(row.email) for row in queue.rows if row.supporter.state in {"signed", "waits"}}
+    messages = [
+        _build_email(
+            act,
+            request,
+            "signoffs/sign_on_rejected",
+            {
+                "subject": dict(queue.original.subject),
+                "has_signed": address_key(request.answer.email) in signers,
+            },
+        )
+        for request in selected
+    ]
+    outbox.enqueue_messages(session, messages)
     return Outcome([request.id for request in selected])
 
 
@@ -96,15 +112,26 @@ def _select(queue: Queue, request_ids: Collection[str]) -> list[PendingRequest]:
     return [request for request in queue.requests if request.id in ids]
 
 
-def _accept(session: Session, act: Actor, queue: Queue, requests: Sequence[PendingRequest]) -> Outcome:
+def _accept(
+    session: Session,
+    act: Actor,
+    queue: Queue,
+    requests: Sequence[PendingRequest],
+    *,
+    are_distinct: bool = False,
+) -> Outcome:
     if requests and queue.obstacle:
         raise Conflict(queue.obstacle)
     eligible, skipped = [], []
     for request in requests:
-        if request.is_outdated or queue.listed.find(request.answer.organisation):
+        answer = request.answer
+        is_suspected = not are_distinct and queue.listed.find(
+            answer.organisation, answer.location, answer.email
+        )
+        if request.is_outdated or is_suspected or queue.listed.is_repeat(answer):
             skipped.append(request.id)
         else:
-            queue.listed.add({request.answer.language: request.answer.organisation})
+            queue.listed.add({answer.language: answer.organisation}, answer.location, answer.email)
             eligible.append(request)
     if eligible:
         original = queue.original

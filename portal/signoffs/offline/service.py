@@ -102,7 +102,7 @@ def record_offline_answer(
     """
     require_permission(act, Permission.answer_record)
     row = db.lock_row(session, Round, round_id)
-    _require_on_roll(session, round_id, member_id)
+    _require_on_roll(session, round_id, member_id, decision)
     existing = session.scalar(sa.select(OfflineAnswer).filter_by(round_id=round_id, key=key))
     if existing is not None:
         return to_offline_view(session, existing)
@@ -139,9 +139,9 @@ def record_offline_answer(
     return _submit_for_confirmation(session, act, view, answer)
 
 
-def _require_on_roll(session: Session, round_id: str, member_id: str) -> None:
+def _require_on_roll(session: Session, round_id: str, member_id: str, decision: str) -> None:
     line = session.get(RollEntry, (round_id, member_id))
-    if line is None or line.kind == SUPPORTER_KIND:
+    if line is None or (line.kind == SUPPORTER_KIND and decision != Decision.withdraw):
         raise NotFound(msg("This company was not asked to sign this letter."))
 
 

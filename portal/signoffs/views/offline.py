@@ -91,7 +91,7 @@ def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
     if redirect := _submit(form, round_id, member_id):
         return redirect
     view = db.read(service.get_round, act, round_id=round_id)
-    line, error_message = _get_roll_line(round_id, member_id), None
+    line, error_message = db.fetch(get_roll_line, round_id, member_id), None
     try:
         db.fetch(get_withdrawable_approval, view, member_id)
     except Conflict as error:
