@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from portal import db
 from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
-from portal.letters import embargo
+from portal.letters import embargo, supplements
 from portal.letters.bundles import tasks as bundles
 from portal.letters.installation import Installation
 from portal.letters.issuance import archive, preview
 from portal.letters.issuance import service as issuance
+from portal.signoffs.rounds.deferral import CARRY_OVER_JOB
 from portal.tasks.runner import TaskHandler
 
 
@@ -24,10 +26,14 @@ def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
     def add_archival_copy(act: Actor, payload: Mapping[str, Any]) -> None:
         archive.archive_issue(act, issue_id=payload["issue_id"], number=payload["number"], house=installation)
 
+    def carry_over(act: Actor, payload: Mapping[str, Any]) -> None:
+        db.run(supplements.carry_over, act, payload["round_id"])
+
     # A letter that has its reference number must be completed, however many attempts that takes.
     jobs.add_handler(Lane.fast, "letters.seal", seal, retry_forever=True)
     jobs.add_handler(Lane.slow, archive.ARCHIVE_JOB, add_archival_copy, retry_forever=True)
     jobs.add_handler(Lane.slow, embargo.PUBLISH_JOB, embargo.run_publish_job)
+    jobs.add_handler(Lane.slow, CARRY_OVER_JOB, carry_over)
 
 
 def get_task_handlers(installation: Installation) -> dict[str, TaskHandler]:

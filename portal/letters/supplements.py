@@ -36,10 +36,12 @@ from portal.letters.register.public_text import check_public_text
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.answers.carry_over import copy_signatures, lock_deferred
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.requests.dispatch import move_requests
 from portal.signoffs.requests.stage import build_round_stage
-from portal.signoffs.rounds.opening import find_roll_obstacles
+from portal.signoffs.rounds.deferral import schedule_carry_over
+from portal.signoffs.rounds.opening import add_to_roll, find_roll_obstacles
 from portal.signoffs.rounds.queries import get_revision_by_digest, get_roll, list_letter_rounds
 from portal.signoffs.rounds.readiness import MIN_ROUND_DURATION
 
@@ -144,35 +146,68 @@ def complete_addition(session: Session, act: Actor, row: Issue) -> None:
     """Follow up the sealing of gathered signatures. Internal to this package.
 
     The companies that have not answered move to the next supplement with their links, unless the deadline
-    has passed. The addition is published if the letter is.
+    has passed. Deferred signatures always move. The addition is published if the letter is.
     """
     view = signoffs.get_round_unchecked(session, row.round_id)
     if not view.collects_late_signatures:
         return
     system = system_actor(act.at, act.language)
     original = queries.get_issue_by_reference(session, view.frame["supplements"]["reference"])
-    if act.at < view.deadline:
-        # The seal must not depend on whether another round can open. Staff can ask the companies again.
-        with suppress(Conflict):
-            _carry_over_unanswered(session, system, original, view)
+    # The seal must not depend on whether another round can open. Staff can ask the companies again.
+    with suppress(Conflict):
+        carry_over(session, system, view.id)
+    if lock_deferred(session, view.id):
+        schedule_carry_over(session, system, view.id)
     service.publish_additions(session, system, original)
 
 
-def _carry_over_unanswered(session: Session, act: Actor, original: Issue, view: signoffs.RoundView) -> None:
+def carry_over(session: Session, act: Actor, round_id: str) -> None:
+    """Move a finished supplement's deferred signatures and unanswered companies to the next round.
+
+    Raise `Conflict` if no round can open. Internal to this package.
+    """
+    view = signoffs.get_round_unchecked(session, round_id)
+    original = queries.get_issue_by_reference(session, view.frame["supplements"]["reference"])
+    if db.lock_row(session, Issue, original.id).state not in IN_FORCE_STATES:
+        return
+    campaigns.lock_campaign(session, view.campaign_id)
+    deferred = lock_deferred(session, round_id)
+    member_ids = {signoff.member_id for signoff in deferred if not signoff.is_supporter}
+    if act.at < view.deadline:
+        member_ids |= _list_unanswered_ids(session, view)
+    member_ids -= find_roll_obstacles(
+        session, drafting.load_letter(session, view.letter_id), member_ids
+    ).keys()
+    deferred = [signoff for signoff in deferred if signoff.is_supporter or signoff.member_id in member_ids]
+    if moving_ids := member_ids | {signoff.member_id for signoff in deferred}:
+        letter_id = start_supplement(session, act, issue_id=original.id)
+        target = signoffs.get_round_unchecked(
+            session, _enrol_members(session, act, letter_id, view, member_ids)
+        )
+        move_requests(session, view.letter_id, moving_ids, build_round_stage(target))
+        copy_signatures(session, act, view, target, deferred)
+
+
+def _list_unanswered_ids(session: Session, view: signoffs.RoundView) -> set[str]:
     answered = {
         *tally.get_latest_answers(session, view.id),
         *tally.list_members_with_withdrawals(session, view.id),
     }
-    waiting = {line.member_id for line in get_roll(session, view.id)} - answered
-    waiting -= find_roll_obstacles(session, drafting.load_letter(session, view.letter_id), waiting).keys()
-    if waiting:
-        deadline = max(view.deadline, act.at + MIN_ROUND_DURATION)
-        terms = signoffs.RoundTerms(deadline, view.visibility, view.officers_needed)
-        round_id = _open_round(
-            session, act, start_supplement(session, act, issue_id=original.id), terms, waiting
-        )
-        stage = build_round_stage(signoffs.get_round_unchecked(session, round_id))
-        move_requests(session, view.letter_id, waiting, stage)
+    return {line.member_id for line in get_roll(session, view.id)} - answered
+
+
+def _enrol_members(
+    session: Session, act: Actor, letter_id: str, previous: signoffs.RoundView, member_ids: set[str]
+) -> str:
+    """Return the ID of the supplement's open round, with the members on its roll. Open one if needed."""
+    for view in list_letter_rounds(session, letter_id):
+        if view.accepts_answers(act.at):
+            for member_id in sorted(member_ids - {line.member_id for line in get_roll(session, view.id)}):
+                add_to_roll(session, act, round_id=view.id, member_id=member_id, notify=False)
+            return view.id
+    deadline = max(previous.deadline, act.at + MIN_ROUND_DURATION)
+    terms = signoffs.RoundTerms(deadline, previous.visibility, previous.officers_needed)
+    return _open_round(session, act, letter_id, terms, member_ids)
 
 
 def _open_round(

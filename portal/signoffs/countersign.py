@@ -62,6 +62,7 @@ def countersign_letter(
     frame_digest: str,
     ask_to_issue: bool = True,
     changes_digest: str | None = None,
+    entries: str | None = None,
 ) -> CountersigningView:
     """Record an officer's countersignature on a carried letter.
 
@@ -69,6 +70,7 @@ def countersign_letter(
     recounted in the same transaction and the tally is stored in the evidence. Idempotent per officer.
     After the last signature, staff are asked by email to issue the letter, unless *ask_to_issue* is False.
     *changes_digest* identifies the changes since closing that were displayed, if any were.
+    *entries* is the manifest of the displayed signatories and works; the evidence records its digest.
 
     Raises `StaleDataError` if a digest differs, and `Conflict` if the round is not carried, was returned to
     drafting or has lost its quorum.
@@ -97,8 +99,8 @@ def countersign_letter(
         raise StaleDataError(STALE_CONTENT_MESSAGES["frame"])
     _require_countersignable(session, act, view, countersigning)
     take_snapshot(session, act, row, SnapshotEvent.countersigned)
-    require_changes_seen(session, round_id, act.at, changes_digest)
-    _insert_countersignature(session, act, view, letter.languages, authority)
+    require_changes_seen(session, round_id, act.at, changes_digest, entries)
+    _insert_countersignature(session, act, view, letter.languages, authority, entries)
     if _complete_if_fully_signed(session, act, row, countersigning) and ask_to_issue:
         emails.notify_staff(
             session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,)
@@ -112,6 +114,7 @@ def _insert_countersignature(
     view: RoundView,
     languages: tuple[str, ...],
     authority: Mapping[str, Any] | None,
+    entries: str | None,
 ) -> None:
     """Store and log the actor's countersignature, with the current tally in its evidence."""
     verdict = tally.get_verdict(session, view.id, act.at)
@@ -129,6 +132,8 @@ def _insert_countersignature(
         authority=authority,
         signature=signature,
     )
+    if entries is not None:
+        document["shown"]["entries"] = digest_of(entries)
     session.add(
         Countersignature(
             id=countersignature_id,

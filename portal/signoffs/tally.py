@@ -30,6 +30,7 @@ from portal.signoffs.models import (
     Round,
     RoundState,
     Signoff,
+    is_deferred,
 )
 from portal.signoffs.quorum.evaluation import (
     Tally,
@@ -168,7 +169,7 @@ def list_supporter_signoffs(session: Session, round_id: str, at: datetime) -> tu
 def get_latest_answers_for(
     session: Session, round_id: str, member_ids: Iterable[str]
 ) -> Mapping[str, SignoffView]:
-    """Return `get_latest_answers` for a few members, without loading the other members' answers."""
+    """Return `get_latest_answers` for a few members only, including a signature that was deferred."""
     latest = (
         _skip_late_withdrawal(session, round_id, signoff)
         for member_id in member_ids
@@ -196,7 +197,7 @@ def list_late_withdrawals(session: Session, round_id: str) -> tuple[SignoffView,
     """Return the withdrawals made after the letter received its number, oldest first."""
     rows = session.scalars(
         sa.select(Signoff)
-        .where(Signoff.round_id == round_id, Signoff.decision == Decision.withdraw)
+        .where(Signoff.round_id == round_id, Signoff.decision == Decision.withdraw, ~is_deferred(Signoff))
         .order_by(Signoff.at, Signoff.id)
     )
     return tuple(signoff for signoff in to_signoff_views(session, rows) if signoff.is_after_numbering)

@@ -27,6 +27,7 @@ from portal.signoffs.models import (
     RollEntry,
     Round,
     Signoff,
+    is_deferred,
     is_supporter_id,
 )
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, list_named_members
@@ -64,8 +65,10 @@ class AnswerReader:
 
 
 def is_before_numbering(signoff: Any) -> sa.ColumnElement[bool]:
-    """Return an SQL condition that excludes withdrawals made after the letter received its number."""
-    return sa.or_(signoff.decision != Decision.withdraw, db.json_field(signoff.act, "after_number").is_(None))
+    """Return an SQL condition that excludes withdrawals from a numbered letter and deferred signatures."""
+    return ~is_deferred(signoff) & sa.or_(
+        signoff.decision != Decision.withdraw, db.json_field(signoff.act, "after_number").is_(None)
+    )
 
 
 def join_answers(query: sa.Select[Any], round_id: str, member_id: Any) -> sa.Select[Any]:

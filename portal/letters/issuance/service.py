@@ -61,7 +61,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import closing, deferral
 from portal.signoffs.rounds.queries import find_carried_round
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, TaskStep
@@ -101,16 +101,19 @@ def reserve_issue(
     house: Installation,
     changes_digest: str | None = None,
     accept_overdue: bool = False,
+    entries: str | None = None,
 ) -> IssueView:
     """Freeze an approved, countersigned letter under a new reference and enqueue the job that seals it.
 
     This is idempotent: a repeated call returns the same issue. Raise `Conflict` if no round approved it,
     a withdrawal broke the quorum, a countersignature is missing, or the preflight has a blocking finding.
-    Raise `StaleDataError` if *changes_digest* is given and the letter has changed since it was displayed.
+    Raise `StaleDataError` if the letter differs from the displayed *changes_digest* or *entries*, if given.
     *accept_overdue* issues the letter although a deadline in it has passed.
     """
     require_permission(act, Permission.letter_issue, about=step_up_binding(letter_id))
-    return _reserve(session, act, letter_id, house, changes_digest, accept_overdue=accept_overdue)
+    return _reserve(
+        session, act, letter_id, house, changes_digest, accept_overdue=accept_overdue, entries=entries
+    )
 
 
 def countersign_and_issue(
@@ -123,16 +126,20 @@ def countersign_and_issue(
     house: Installation,
     changes_digest: str | None = None,
     accept_overdue: bool = False,
+    entries: str | None = None,
 ) -> IssueView | None:
     """Countersign a letter and, if that was the last signature needed, reserve it in the same transaction.
 
     Return the issue, or None if there is none yet. Only the signature that completes the countersigning
     issues the letter: an officer gains no general permission to issue. A repeated call changes nothing.
     Raise the errors of `countersign_letter` and `reserve_issue`; the signature is then not recorded either.
+    Late signatures that are missing from the manifest *entries* are left for the next supplement.
     """
     binding = step_up_binding(round_id, revision_digest, frame_digest)
     require_permission(act, Permission.countersignature_place, about=binding)
     campaigns.lock_campaign(session, signoffs.get_round_unchecked(session, round_id).campaign_id)
+    if entries:
+        deferral.defer_newcomers(session, act, round_id, entries)
     closing.close_if_finished(session, act, round_id=round_id)
     before = signoffs.get_round_unchecked(session, round_id)
     after = signoffs.countersign_letter(
@@ -143,6 +150,7 @@ def countersign_and_issue(
         frame_digest=frame_digest,
         ask_to_issue=False,
         changes_digest=changes_digest,
+        entries=entries,
     )
     if after != before.countersigning and after.state == "complete":
         issue = _reserve(session, act, before.letter_id, house, accept_overdue=accept_overdue)
@@ -159,10 +167,13 @@ def _reserve(
     changes_digest: str | None = None,
     *,
     accept_overdue: bool,
+    entries: str | None = None,
 ) -> IssueView:
     if original := drafting.load_letter(session, letter_id).supplements:
         require_in_force(build_issue_view(session, get_issue_by_reference(session, original.reference)))
-    snapshot = closing.freeze_for_issue(session, act, letter_id=letter_id, changes_digest=changes_digest)
+    snapshot = closing.freeze_for_issue(
+        session, act, letter_id=letter_id, changes_digest=changes_digest, entries=entries
+    )
     existing = find_live_issue(session, letter_id)
     if existing is not None:
         if existing.state == IssueState.reserved:  # A repeated request retries sealing without the backoff.

@@ -21,6 +21,7 @@ from portal.letters.preflight.contents import LetterContents
 from portal.letters.views.base import bp
 from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import CountersignForm
+from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.views.countersign import render_countersign_page
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -50,11 +51,13 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
             revision_digest=form.revision.data or "",
             frame_digest=form.frame.data or "",
             changes_digest=request.form.get("changes"),
+            entries=request.form.get("entries"),
             house=installation,
             accept_overdue=bool(request.form.get("accept_overdue")),
         )
     except PortalError as error:
         return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))
+    has_deferred = bool(db.fetch(get_deferrals, round_id))
     if issue is None:
         message = msg("Letter countersigned.")
     elif issue.state != IssueState.reserved:
@@ -67,6 +70,8 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
                 msg("Countersigned. The new signatures are being added to the letter."),
                 original.round_id,
             )
+    if has_deferred:
+        message = msg("Countersigned. Signatures that you were not shown will be in the next supplement.")
     return flash_and_redirect(message, "signoffs.show", round_id=round_id)
 
 

@@ -37,6 +37,7 @@ from portal.letters.record.schedule import build_schedule_workbook, is_schedule_
 from portal.letters.register import certificates, withdrawals
 from portal.letters.verification import service as verification
 from portal.letters.views.base import bp, send_download
+from portal.signoffs.views.countersign import add_differences
 from portal.tasks import service as tasks
 from portal.web.access import public, route
 from portal.web.context import current_actor
@@ -117,7 +118,7 @@ def draft(round_id: str, edition: str) -> ResponseReturnValue:
 def reserve(letter_id: str) -> ResponseReturnValue:
     """Ask for confirmation, then reserve a carried and countersigned letter for the worker to seal."""
     form = IssueForm().bind_to(letter_id)
-    problem = None
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             view = db.run(
@@ -126,10 +127,11 @@ def reserve(letter_id: str) -> ResponseReturnValue:
                 letter_id=letter_id,
                 house=current_installation(),
                 changes_digest=request.form.get("changes"),
+                entries=request.form.get("entries"),
                 accept_overdue=bool(request.form.get("accept_overdue")),
             )
         except (StaleDataError, StepUpRequiredError, ValidationError) as error:
-            problem = error.sentence
+            problems = (FieldError("", error.sentence),)
         else:
             return flash_and_redirect(
                 msg("Reference number assigned. The letter is being sealed."),
@@ -140,9 +142,11 @@ def reserve(letter_id: str) -> ResponseReturnValue:
     if existing is not None and request.method == "GET":
         return flash_and_redirect(msg("This letter has been issued."), "letters.show", issue_id=existing.id)
     preview = db.read(issuance.preview_issue, current_actor(), letter_id=letter_id)
+    if preview.round:
+        problems = add_differences(current_actor(), preview.round, problems)
     return render_template(
-        "letters/reserve.html", form=form, preview=preview, problem=problem
-    ), 422 if problem else 200
+        "letters/reserve.html", form=form, preview=preview, problems=problems
+    ), 422 if problems else 200
 
 
 @route(bp, "/issues/<issue_id>", Permission.issue_read)

@@ -54,6 +54,7 @@ from portal.signoffs.preconditions import (
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
+from portal.signoffs.rounds.deferral import require_not_carried
 from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
 from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, get_round_row
 from portal.signoffs.seat_check import require_live_seat
@@ -342,6 +343,7 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
     member instead.
     """
     member_id = new.line.member_id
+    require_not_carried(session, new.round, member_id)
     if new.line.kind == SUPPORTER_KIND:
         new = replace(new, round=restrict_to_supporter(new.round))
     elif (

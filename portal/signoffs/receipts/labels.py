@@ -92,6 +92,10 @@ def describe_receipt_answer(receipt: Mapping[str, Any], language: str) -> list[t
     if recorded:
         staff = [recorded[part]["person"]["name"] for part in ("entered", "confirmed")]
         lines.append((msg("Recorded by staff"), ", ".join(staff)))
+    if carried := act.get("carried"):
+        lines.append(
+            (msg("Carried over from the previous supplement"), _format_time(carried["at"], language))
+        )
     return lines
 
 

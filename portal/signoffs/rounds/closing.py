@@ -38,7 +38,7 @@ from portal.signoffs.models import (
 from portal.signoffs.offline.queries import require_no_pending_withdrawal
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.quorum.evaluation import Verdict
-from portal.signoffs.rounds import progress
+from portal.signoffs.rounds import deferral, progress
 from portal.signoffs.rounds.queries import (
     build_round_view,
     find_carried_row,
@@ -48,6 +48,7 @@ from portal.signoffs.rounds.queries import (
     list_roll_member_ids,
 )
 from portal.signoffs.schedule import changes, snapshots
+from portal.signoffs.schedule.entries import get_signatures
 
 # --- Closing ---
 
@@ -248,7 +249,7 @@ def take_snapshot(session: Session, act: Actor, row: Round, event: SnapshotEvent
         event,
         campaign_id=drafting.load_letter(session, row.letter_id).campaign_id,
         answers=answers.values(),
-        approvals=tally.filter_approvals(row.rule, answers),
+        approvals=get_signatures(session, build_round_view(session, row), act.at).values(),
     )
 
 
@@ -304,9 +305,14 @@ def refuse_countersigning(
         act,
         template="signoffs/sent_back",
         round_=view,
-        member_ids=list_roll_member_ids(session, row.id),
+        member_ids=_list_returned_ids(session, row),
         context={"quorum_lost": quorum_lost},
     )
+
+
+def _list_returned_ids(session: Session, row: Round) -> list[str]:
+    """Return the members that a return to drafting concerns. Deferred signatures remain valid."""
+    return sorted(set(list_roll_member_ids(session, row.id)) - deferral.get_deferrals(session, row.id).keys())
 
 
 def return_if_quorum_lost(session: Session, act: Actor, row: Round) -> None:
@@ -319,13 +325,18 @@ def return_if_quorum_lost(session: Session, act: Actor, row: Round) -> None:
 
 
 def freeze_for_issue(
-    session: Session, act: Actor, *, letter_id: str, changes_digest: str | None = None
+    session: Session,
+    act: Actor,
+    *,
+    letter_id: str,
+    changes_digest: str | None = None,
+    entries: str | None = None,
 ) -> IssuanceSnapshot:
     """Lock, recount and freeze the letter's carried round, within the issuing transaction.
 
     Idempotent. Raises `NotFound` if the letter does not exist, and `Conflict` if it is not carried, is
     superseded, has lost its quorum, lacks a countersignature or has a withdrawal awaiting confirmation.
-    *changes_digest* is as in `changes.require_changes_seen`.
+    *changes_digest* and *entries* are as in `changes.require_changes_seen`.
     """
     letter = drafting.load_letter(session, letter_id)
     # Lock the campaign first, as in `open_round`, because the issue's row references it.
@@ -340,7 +351,7 @@ def freeze_for_issue(
         _require_issuable(view)
         require_no_pending_withdrawal(session, row.id)
         _require_no_waiting_supporter(session, act, view)
-        changes.require_changes_seen(session, row.id, act.at, changes_digest)
+        changes.require_changes_seen(session, row.id, act.at, changes_digest, entries)
     verdict = tally.get_verdict(session, row.id, act.at)
     if not verdict.reached:
         raise Conflict(
@@ -390,7 +401,7 @@ def release_cancelled_round(
         act,
         template="signoffs/sent_back",
         round_=view,
-        member_ids=members.include_merge_targets(session, list_roll_member_ids(session, row.id)),
+        member_ids=members.include_merge_targets(session, _list_returned_ids(session, row)),
         context={"quorum_lost": False, "void_reference": reference},
     )
 
@@ -404,6 +415,7 @@ def _mark_refused(session: Session, act: Actor, row: Round, reason: str | None) 
         msg("The countersigning process"),
     )
     countersigning.reason, countersigning.closed_at, countersigning.closed_by = reason, act.at, act.person_id
+    deferral.schedule_carry_over(session, act, row.id)
     return countersigning
 
 

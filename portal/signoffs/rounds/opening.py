@@ -33,6 +33,7 @@ from portal.signoffs.models import (
     RoundState,
     Signoff,
     Visibility,
+    is_deferred,
     is_supporter_id,
 )
 from portal.signoffs.quorum.evaluation import LocalizedName
@@ -323,6 +324,8 @@ def _carry_over_supporters(session: Session, act: Actor, view: RoundView) -> Non
 def _list_signed_supporters(session: Session, letter_id: str) -> list[str]:
     """Return the ids of the supporters whose last answer to the letter, in any round, is a signature."""
     query = sa.select(Signoff.member_id, Signoff.decision).join(Round, Round.id == Signoff.round_id)
-    query = query.where(Round.letter_id == letter_id, is_supporter_id(Signoff.member_id))
+    query = query.where(
+        Round.letter_id == letter_id, is_supporter_id(Signoff.member_id), ~is_deferred(Signoff)
+    )
     decisions = dict(session.execute(query.order_by(Round.number, Signoff.sequence)).all())
     return [member_id for member_id, decision in decisions.items() if decision is Decision.approve]

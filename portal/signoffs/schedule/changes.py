@@ -18,8 +18,9 @@ from portal.core.i18n.messages import msg
 from portal.signoffs import tally
 from portal.signoffs.models import Round, RoundState, SnapshotEvent
 from portal.signoffs.quorum.evaluation import evaluate_quorum
-from portal.signoffs.rounds.queries import get_roll, get_round_row
+from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row
 from portal.signoffs.schedule import snapshots
+from portal.signoffs.schedule.entries import get_signatures, require_entries_seen
 from portal.works import service as works
 
 LETTER_CHANGED_MESSAGE: Final = msg(
@@ -63,7 +64,7 @@ def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterC
     if row.state is not RoundState.carried or row.frozen_at is not None:
         return LetterChanges()
     stored = snapshots.list_snapshots(session, round_id)
-    approvals = tally.filter_approvals(row.rule, tally.current_signoffs(session, round_id, at))
+    approvals = get_signatures(session, build_round_view(session, row), at).values()
     signed = snapshots.get_signed_submissions(approvals)
     current = _LetterState(
         {signoff.member_id: signoff.submission_id for signoff in approvals},
@@ -92,7 +93,7 @@ def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterC
 def _compare(
     session: Session, round_id: str, before: _LetterState, after: _LetterState
 ) -> Iterator[MemberChange]:
-    for line in get_roll(session, round_id):
+    for line in (*get_roll(session, round_id), *get_roll(session, round_id, supporters=True)):
         if line.member_id not in before.approvals:
             continue
         if line.member_id not in after.approvals:
@@ -130,7 +131,13 @@ def _lacks_works(session: Session, row: Round, restrictions: works.Restrictions,
     return not evaluate_quorum(row.rule, voters, votes).reached
 
 
-def require_changes_seen(session: Session, round_id: str, at: datetime, shown: str | None) -> None:
-    """Raise `StaleDataError` unless *shown* is the current `LetterChanges.digest`. None skips the check."""
+def require_changes_seen(
+    session: Session, round_id: str, at: datetime, shown: str | None, entries: str | None = None
+) -> None:
+    """Raise `StaleDataError` unless the letter is as displayed. Countersigning and issuing both call this.
+
+    *shown* is the `LetterChanges.digest`, and *entries* the manifest of the entries. None skips that check.
+    """
+    require_entries_seen(session, build_round_view(session, get_round_row(session, round_id)), at, entries)
     if shown is not None and shown != get_letter_changes(session, round_id, at).digest:
         raise StaleDataError(LETTER_CHANGED_MESSAGE)

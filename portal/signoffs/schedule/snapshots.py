@@ -21,7 +21,7 @@ from portal.works import service as works
 
 @dataclass(frozen=True)
 class Snapshot:
-    """``approvals`` maps each member whose approval counted to the id of the submission it signed, if any."""
+    """``approvals`` maps each counted member or supporter to the id of the submission it signed, if any."""
 
     event: SnapshotEvent
     approvals: Mapping[str, str | None]

@@ -9,14 +9,15 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import FieldError, PortalError
+from portal.core.errors import FieldError, PortalError, StaleDataError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
-from portal.signoffs.rounds import progress
+from portal.signoffs.rounds import deferral, progress
+from portal.signoffs.schedule import entries
 from portal.signoffs.signatures import Signature
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields
 from portal.signoffs.views.rounds import render_round_page
@@ -60,6 +61,7 @@ def countersign(round_id: str) -> ResponseReturnValue:
                 revision_digest=form.revision.data or "",
                 frame_digest=form.frame.data or "",
                 changes_digest=request.form.get("changes"),
+                entries=request.form.get("entries"),
             )
             return flash_and_redirect(msg("Letter countersigned."), "signoffs.show", round_id=round_id)
     return render_countersign_page(act, round_id, form=form, problems=form.problems)
@@ -96,13 +98,36 @@ def render_countersign_page(
     """Render Status with the officer's form that was submitted, and its errors."""
     view = db.read(service.get_round, act, round_id=round_id)
     if form is not None:
-        problems = merge_form_errors(_refresh_digests(form, view), problems)
+        problems = add_differences(act, view, merge_form_errors(_refresh_digests(form, view), problems))
     action = build_officer_action(act, view, form)
     if action is not None and refuse_form is not None:
         action = replace(action, refuse_form=refuse_form)
     response = make_response(render_round_page(act, round_id, problems, action=action))
     response.status_code = 422 if problems or (form is not None and form.errors) else 200
     return response
+
+
+def add_differences(act: Actor, view: RoundView, problems: tuple[FieldError, ...]) -> tuple[FieldError, ...]:
+    """Name every change since the posted page, whatever the error: the new form binds to the new entries."""
+    try:
+        db.fetch(entries.require_entries_seen, view, act.at, request.form.get("entries"))
+    except StaleDataError as error:
+        others = (problem for problem in problems if problem.sentence.msgid != error.sentence.msgid)
+        return (*to_form_errors(error), *others)
+    return problems
+
+
+@bp.app_template_global()
+def letter_entries(view: RoundView) -> list[entries.LetterEntry]:
+    """Return, for staff, the members and supporters that the round's letter would include."""
+    act = current_actor()
+    return db.fetch(entries.list_entries, view, act.at) if act.is_staff else []
+
+
+@bp.app_template_global()
+def deferrals_of(view: RoundView) -> dict[str, str | None]:
+    """Return `deferral.get_deferrals`. A member's page must show only its own."""
+    return db.fetch(deferral.get_deferrals, view.id) if view.collects_late_signatures else {}
 
 
 def build_officer_action(

@@ -250,15 +250,16 @@ def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_iss
     scenario.withdraw(2)
     for target in (f"{path}/countersign", f"{path}/issue"):
         response = site.client(officer).post(target, data=outdated)
-        assert "withdrawn its signature or removed works" in response.text
-        assert "no longer a signatory" in response.text
+        assert "Company 2, Inc. is no longer included" in response.text
+        released = {name: value for name, value in outdated.items() if name != "entries"}
+        assert "withdrawn its signature" in site.client(officer).post(target, data=released).text
     site.post(officer, f"{path}/countersign", page=path)
     path = f"/letters/{scenario.letter_id}/issue"
     page = site.get(scenario.staff, path)
     assert "Changes since countersigning" not in page
     edit(scenario, 0, OLD)
     response = site.client(scenario.staff).post(path, data=hidden_fields(page))
-    assert "withdrawn its signature or removed works" in response.text
+    assert "the works listed for Company 0, Inc. have changed" in response.text
     assert SECRET.title in response.text.partition("Changes since countersigning")[2]
     assert SECRET.title in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     with pytest.raises(StaleDataError):

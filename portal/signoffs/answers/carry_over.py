@@ -1,0 +1,83 @@
+"""Copy deferred signatures into the next supplement's round. Nothing here checks access.
+
+A copy keeps the signer's evidence, time and consents. Its ``carried`` holds the ``id``, ``digest`` and
+``round`` of the sign-off that the signer gave, and the time of copying (``at``).
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Iterable
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.digest import digest_of
+from portal.signoffs import emails, tally
+from portal.signoffs.answers.service import store_signoffs
+from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.models import DeferredSignoff, RollEntry, Round, Signoff
+from portal.signoffs.receipts.document import format_evidence_time
+from portal.signoffs.rounds.deferral import get_deferrals
+from portal.signoffs.rounds.queries import get_roll_line
+from portal.signoffs.rounds.roll import serialize_roll_line
+
+
+def lock_deferred(session: Session, round_id: str) -> list[SignoffView]:
+    """Lock the round against withdrawals, and return the deferred signatures that are yet to be carried."""
+    db.lock_row(session, Round, round_id)
+    latest = (
+        tally.list_signoff_history(session, round_id, member_id)[-1]
+        for member_id, destination in get_deferrals(session, round_id).items()
+        if destination is None
+    )
+    return [signoff for signoff in latest if signoff.approves]
+
+
+def copy_signatures(
+    session: Session, act: Actor, source: RoundView, target: RoundView, signatures: Iterable[SignoffView]
+) -> None:
+    """Copy the signatures of those who have not answered in *target*, whose roll must have the members.
+
+    If its text, frame or consent wording differs, as after a change to Strict, they are asked to sign again.
+    """
+    db.lock_row(session, Round, target.id)
+    terms = {(view.revision_digest, view.frame_digest, view.consent_digest) for view in (source, target)}
+    if len(terms) > 1:
+        member_ids = [signoff.member_id for signoff in signatures if not signoff.is_supporter]
+        emails.notify_members(session, act, template="signoffs/opened", round_=target, member_ids=member_ids)
+        return
+    for signoff in signatures:
+        if session.get(RollEntry, (target.id, signoff.member_id)) is None:
+            line = get_roll_line(session, source.id, signoff.member_id)
+            session.add(RollEntry(round_id=target.id, **serialize_roll_line(line)))
+            session.flush()
+        if not tally.list_signoff_history(session, target.id, signoff.member_id):
+            store_signoffs(session, act, [_build_copy(session, act, signoff.id, target)])
+
+
+def _build_copy(session: Session, act: Actor, signoff_id: str, target: RoundView) -> dict[str, Any]:
+    row = session.get_one(Signoff, signoff_id)
+    identity = {"id": session.get_one(DeferredSignoff, (row.round_id, row.member_id)).copy_id, "sequence": 1}
+    document = {
+        **row.act,
+        **identity,
+        "salt": secrets.token_hex(16),
+        "round": {
+            **row.act["round"],
+            "id": target.id,
+            "number": target.number,
+            "letter": target.letter_id,
+            "roll": target.roll_digest,
+        },
+        "carried": {
+            "id": row.id,
+            "digest": row.digest,
+            "round": row.round_id,
+            "at": format_evidence_time(act.at),
+        },
+    }
+    columns = {column.name: getattr(row, column.name) for column in Signoff.__table__.columns}
+    return {**columns, **identity, "round_id": target.id, "act": document, "digest": digest_of(document)}

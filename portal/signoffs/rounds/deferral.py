@@ -1,0 +1,72 @@
+"""Leave late signatures that an officer was not shown for the next supplement. Nothing here checks access.
+
+A deferred signature is left out of its round's tally and letter, but its company can still see and withdraw
+it. Once that round is sealed or returned, `portal.signoffs.answers.carry_over` copies it into the next.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Actor
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import msg
+from portal.core.ids import new_id
+from portal.jobs import queue
+from portal.signoffs.dto import RoundView
+from portal.signoffs.models import DeferredSignoff, Round, RoundState, Signoff
+from portal.signoffs.rounds.queries import build_round_view
+from portal.signoffs.schedule import entries
+
+CARRY_OVER_JOB: Final = "letters.carry_over"
+
+
+def defer_newcomers(session: Session, act: Actor, round_id: str, manifest: str) -> None:
+    """Defer an open supplement's signatures that *manifest* lacks. The caller then closes the round.
+
+    Reservations, offline answers, corrections and the review of a supporter's changed entry belong to one
+    round. A signature that involves one stays, so the officer is asked again.
+    """
+    view = build_round_view(session, db.lock_row(session, Round, round_id))
+    if not view.collects_late_signatures or view.state is not RoundState.open or view.amendments:
+        return
+    shown = entries.parse_manifest(manifest)
+    signatures = entries.get_signatures(session, view, act.at)
+    if shown.keys() - signatures.keys():  # Someone has left, so the officer must look again anyway.
+        return
+    for member_id, signoff in signatures.items():
+        must_stay = signoff.reservation or signoff.recorded or (signoff.is_supporter and signoff.sequence > 1)
+        if member_id not in shown and not must_stay:
+            session.add(DeferredSignoff(round_id=round_id, member_id=member_id, copy_id=new_id()))
+            log.append(session, act, "signoffs:signoff:deferred", signoff.id, {"round": round_id})
+    session.flush()
+
+
+@db.cached_query
+def get_deferrals(session: Session, round_id: str) -> dict[str, str | None]:
+    """Return the round to which each deferred member's signature was carried, or None if it has not been."""
+    query = sa.select(DeferredSignoff.member_id, Signoff.round_id).where(DeferredSignoff.round_id == round_id)
+    return dict(session.execute(query.outerjoin(Signoff, Signoff.id == DeferredSignoff.copy_id)).all())
+
+
+def require_not_carried(session: Session, view: RoundView, member_id: str) -> None:
+    """Raise `Conflict` if the signature has moved on: withdrawing it here would leave its copy in force."""
+    if view.collects_late_signatures and get_deferrals(session, view.id).get(member_id):
+        raise Conflict(
+            msg(
+                "This signature has moved to the next supplement. Open the letter again to withdraw it there."
+            )
+        )
+
+
+def schedule_carry_over(session: Session, act: Actor, round_id: str) -> None:
+    """Queue the job that carries over the round's deferred signatures, if any remain."""
+    if None in get_deferrals(session, round_id).values():
+        queue.enqueue_job(
+            session, CARRY_OVER_JOB, f"{CARRY_OVER_JOB}:{round_id}", {"round_id": round_id}, act.at
+        )

@@ -1,0 +1,138 @@
+"""Bind a countersignature to the entries that were displayed (invariant 2). Nothing here checks access.
+
+A form posts back a manifest: short digests of each signatory's naming, printed details and works. Unlike a
+single digest, it shows who has changed.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from sqlalchemy.orm import Session
+
+from portal.core.digest import digest_of
+from portal.core.errors import StaleDataError
+from portal.core.i18n.messages import LazyMessage, join_messages, msg
+from portal.signoffs import tally
+from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.dto import RollLine, RoundView, SignoffView
+from portal.signoffs.quorum.rules import LocalizedName
+from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.schedule import snapshots
+
+_DIGEST_LENGTH: Final = 24
+_MAX_DIFFERENCES: Final = 50
+
+_Manifest = Mapping[str, list[str]]
+
+
+@dataclass(frozen=True)
+class LetterEntry:
+    """A member or supporter that the letter would include, and the number of its scheduled works."""
+
+    line: RollLine
+    signoff: SignoffView
+    works: int
+    digests: list[str]
+
+    @property
+    def token(self) -> str:
+        """The entry's part of the manifest, in which spaces separate the entries."""
+        return ".".join((self.line.member_id, *self.digests))
+
+
+def get_signatures(session: Session, view: RoundView, at: datetime) -> dict[str, SignoffView]:
+    """Return the signatures that the letter would include, by member id.
+
+    Supporters that can still object to a correction are included, because issuing waits for them.
+    """
+    approvals = tally.filter_approvals(view.rule, tally.current_signoffs(session, view.id, at))
+    supporters = tally.get_latest_answers(session, view.id, supporters=True)
+    validities = tally.get_answer_validities(session, view.id, supporters, at)
+    return {
+        signoff.member_id: signoff
+        for signoff in (*approvals, *supporters.values())
+        if signoff.approves and validities.get(signoff.member_id) is not AnswerValidity.stale
+    }
+
+
+def list_entries(session: Session, view: RoundView, at: datetime) -> list[LetterEntry]:
+    """Return the letter's entries: members, then supporters."""
+    signatures, lines = get_signatures(session, view, at), _get_lines(session, view)
+    signed = snapshots.get_signed_submissions(signatures.values())
+    works: dict[str, list[str]] = {member_id: [] for member_id in signatures}
+    for row in snapshots.build_round_schedule(session, view.id, view.campaign_id, signed) if signed else ():
+        for owner in row.owners:
+            works[owner].append(repr(row))
+    return [
+        LetterEntry(lines[key], signoff, len(works[key]), _digest_entry(signoff, works[key]))
+        for key, signoff in signatures.items()
+    ]
+
+
+def _digest_entry(signoff: SignoffView, works: Collection[str]) -> list[str]:
+    """Return the digests of the naming, printed details and works. Names on a roll never change."""
+    consents = signoff.consents.as_json() if signoff.consents else {}
+    parts = (
+        consents.get("naming"),
+        [signoff.printed_entry, signoff.recorded and signoff.recorded["said_by"]],
+        [consents.get("listing"), hashlib.sha256("".join(works).encode()).hexdigest()] if works else None,
+    )
+    return [digest_of(part)[:_DIGEST_LENGTH] for part in parts]
+
+
+def _get_lines(session: Session, view: RoundView) -> dict[str, RollLine]:
+    roll = (*get_roll(session, view.id), *get_roll(session, view.id, supporters=True))
+    return {line.member_id: line for line in roll}
+
+
+def parse_manifest(manifest: str) -> _Manifest:
+    """Return the digests by member id. Malformed text matches no entry."""
+    return {member_id: digests for member_id, *digests in (token.split(".") for token in manifest.split())}
+
+
+def require_entries_seen(session: Session, view: RoundView, at: datetime, manifest: str | None) -> None:
+    """Raise `StaleDataError`, naming each difference, unless the letter has the entries of *manifest*.
+
+    None skips the check, for callers that displayed nothing. Lock the round before acting on the result.
+    """
+    if manifest is None:
+        return
+    shown = parse_manifest(manifest)
+    current = {entry.line.member_id: entry.digests for entry in list_entries(session, view, at)}
+    if shown == current:
+        return
+    differences = list(_describe_differences(_get_lines(session, view), shown, current))
+    if not differences:
+        raise StaleDataError(msg("Reload the page and submit the form again."))
+    if excess := differences[_MAX_DIFFERENCES:]:
+        differences[_MAX_DIFFERENCES:] = [msg("further changes: %(n)s", n=len(excess))]
+    raise StaleDataError(
+        msg(
+            "The letter has changed since you opened this page: %(changes)s. Review it and confirm again.",
+            changes=join_messages(differences),
+        )
+    )
+
+
+def _describe_differences(
+    lines: Mapping[str, RollLine], shown: _Manifest, current: _Manifest
+) -> Iterator[LazyMessage]:
+    for member_id, line in lines.items():
+        name = LocalizedName("—", names=line.names)
+        if member_id in shown and member_id in current:
+            messages = (
+                msg("%(company)s changed how it is named", company=name),
+                msg("%(company)s has a different signer, job title or logo", company=name),
+                msg("the works listed for %(company)s have changed", company=name),
+            )
+            parts = zip(messages, shown[member_id], current[member_id], strict=False)
+            yield from (message for message, before, after in parts if before != after)
+        elif member_id in shown:
+            yield msg("%(company)s is no longer included", company=name)
+        elif member_id in current:
+            yield msg("%(company)s has been added", company=name)

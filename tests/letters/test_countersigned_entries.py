@@ -1,0 +1,206 @@
+"""A countersignature covers the entries that the officer was shown, and newcomers join the next supplement."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, StaleDataError
+from portal.letters import service as letters
+from portal.letters import supplements
+from portal.letters.issuance import service as issuance
+from portal.letters.record.supporters import list_all_named
+from portal.signoffs import service as signoffs
+from portal.signoffs import tally
+from portal.signoffs.models import Countersignature
+from portal.signoffs.rounds.opening import add_to_roll
+from portal.signoffs.schedule.entries import list_entries, require_entries_seen
+from tests.application.small_app import client_of
+from tests.faults.clients import hidden_fields
+from tests.signoffs.requests.helpers import configure
+from tests.signoffs.scenario import CONSENTS
+
+pytestmark = pytest.mark.both_databases
+
+PUBLIC = {**CONSENTS, "naming": "public"}
+
+
+class Case:
+    """A letter to three companies that needs two officers."""
+
+    def __init__(self, app, scenario):
+        self.app, self.scenario, self.house = app, scenario, app.extensions["rensho-house"]
+        self.original = scenario.open("1", deadline=scenario.staff.at + timedelta(days=3), officers_needed=2)
+
+    def read_manifest(self):
+        return " ".join(e.token for e in db.fetch(list_entries, self.scenario.now(), self.scenario.staff.at))
+
+    def countersign(self, officer, manifest=None):
+        view = self.scenario.round
+        return db.run(
+            issuance.countersign_and_issue,
+            self.scenario.officers[officer],
+            round_id=view.id,
+            revision_digest=view.revision_digest,
+            frame_digest=view.frame_digest,
+            house=self.house,
+            entries=self.read_manifest() if manifest is None else manifest,
+        )
+
+    def seal(self):
+        """Add any missing countersignatures, seal, and return the names in the letter."""
+        self.countersign(0)
+        issue = self.countersign(1)
+        issuance.seal_issue(self.scenario.staff, issue_id=issue.id, house=self.house)
+        self.record = db.read(letters.get_full_record, self.scenario.staff, issue.id)
+        return [entry["names"]["en"] for entry in list_all_named(self.record)]
+
+    def open_supplement(self):
+        staff = self.scenario.staff
+        round_id = db.run(supplements.get_or_open_round, staff, letter_id=self.original.letter_id)
+        self.scenario.round = db.read(signoffs.get_round, staff, round_id=round_id)
+        return round_id
+
+
+@pytest.fixture
+def case(app, make_scenario):
+    scenario = make_scenario(3, officers=2, at=datetime.now(UTC))
+    scenario.submissions.clear()
+    configure(assurance="standard")
+    return Case(app, scenario)
+
+
+@pytest.fixture
+def supplement(case):
+    """Company 0 is in the letter. The others are asked in a supplement, which company 1 has signed."""
+    case.scenario.carry(0)
+    case.seal()
+    round_id = case.open_supplement()
+    for member_id in case.scenario.member_ids[1:]:
+        db.run(add_to_roll, case.scenario.staff, round_id=round_id, member_id=member_id)
+    case.scenario.sign(1, consents=PUBLIC)
+    return case
+
+
+@pytest.fixture
+def busy(supplement):
+    """Company 2 and a supporter signed while the first officer was reading."""
+    shown = supplement.read_manifest()
+    supplement.late = supplement.scenario.sign(2, consents={**CONSENTS, "naming": "addressee"}).signoff
+    supplement.scenario.support("Tide Guild")
+    supplement.countersign(0, shown)
+    return supplement
+
+
+def test_changed_naming_is_reported_but_an_identical_answer_is_not(case):
+    scenario = case.scenario
+    scenario.sign(0, consents=PUBLIC)
+    arguments = scenario.round, scenario.staff.at, case.read_manifest()
+    scenario.sign(0, consents=PUBLIC)
+    db.fetch(require_entries_seen, *arguments)
+    scenario.sign(0, consents={**CONSENTS, "naming": "addressee"})
+    with pytest.raises(StaleDataError, match=r"Company 0, Inc\. changed how it is named"):
+        db.fetch(require_entries_seen, *arguments)
+
+
+def test_unseen_supporter_or_malformed_manifest_is_rejected(case):
+    case.scenario.carry(0)
+    shown = case.read_manifest()
+    for malformed in ("", "...", shown + " x", shown + ".x", case.scenario.member_ids[0]):
+        with pytest.raises(StaleDataError):
+            case.countersign(0, malformed)
+    case.scenario.support("Tide Guild")
+    with pytest.raises(StaleDataError, match="Tide Guild has been added"):
+        case.countersign(0, shown)
+    case.countersign(0)
+    evidence = db.fetch(lambda session: session.scalars(sa.select(Countersignature.act)).one())
+    assert evidence["shown"]["entries"] == digest_of(case.read_manifest())
+
+
+def test_second_officer_and_issuer_must_see_a_withdrawal(case):
+    scenario = case.scenario
+    scenario.carry()
+    shown = case.read_manifest()
+    case.countersign(0, shown)
+    with pytest.raises(Conflict):
+        scenario.support("Tide Guild")
+    scenario.withdraw(2)
+    with pytest.raises(StaleDataError, match=r"Company 2, Inc\. is no longer included"):
+        case.countersign(1, shown)
+    scenario.countersign(1)
+    shown = case.read_manifest()
+    scenario.withdraw(1)
+    with pytest.raises(StaleDataError, match=r"Company 1, Inc\. is no longer included"):
+        db.run(
+            issuance.reserve_issue,
+            scenario.staff,
+            letter_id=scenario.letter_id,
+            house=case.house,
+            entries=shown,
+        )
+
+
+@pytest.mark.integration
+def test_old_tab_names_the_swapped_companies_and_leaves_signing_open(supplement):
+    scenario = supplement.scenario
+    officer, path = client_of(supplement.app, scenario.officers[0]), f"/rounds/{scenario.round.id}"
+    fields = hidden_fields(officer.get(path).text)
+    scenario.sign(2)
+    scenario.withdraw(1)
+    for changed in ({}, {"revision": "another error"}):
+        page = officer.post(f"{path}/issue", data=fields | changed).text
+        assert page.count("Company 1, Inc. is no longer included") == 1
+        assert "Company 2, Inc. has been added" in page
+    assert scenario.now().state == "open"
+    assert officer.post(f"{path}/issue", data=hidden_fields(page)).status_code == 303
+
+
+@pytest.mark.integration
+def test_newcomers_are_sealed_in_the_next_supplement_with_their_own_evidence(busy):
+    scenario, late = busy.scenario, busy.late
+    assert busy.seal() == ["Company 1, Inc."]
+    assert busy.record["quorum"]["tally"]["approved"] == 1
+    with pytest.raises(Conflict, match="moved to the next supplement"):
+        scenario.withdraw(2)
+    round_id = busy.open_supplement()
+    signer = client_of(busy.app, scenario.signatories[late.member_id])
+    assert f"/rounds/{round_id}" in signer.get(f"/rounds/{late.round_id}", follow_redirects=True).text
+    copy = db.fetch(tally.get_latest_answers, round_id)[late.member_id]
+    assert (copy.at, copy.consents, copy.act["evidence"]) == (late.at, late.consents, late.act["evidence"])
+    assert copy.act["carried"]["digest"] == late.digest
+    assert "Carried over" in signer.get(f"/signoffs/{copy.id}", follow_redirects=True).text
+    assert busy.seal() == ["Company 2, Inc.", "Tide Guild"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_numbered", [False, True])
+def test_newcomer_can_withdraw_while_it_waits(busy, is_numbered):
+    if is_numbered:
+        busy.countersign(1)
+    busy.scenario.withdraw(2)
+    busy.seal()
+    assert db.fetch(tally.list_late_withdrawals, busy.late.round_id) == ()
+    assert db.fetch(tally.get_latest_answers, busy.open_supplement()) == {}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_reopened", [False, True])
+def test_newcomers_survive_the_return_of_the_supplement(busy, is_reopened):
+    busy.scenario.withdraw(1)
+    if is_reopened:
+        busy.open_supplement()
+    busy.app.extensions["rensho-worker"]().drain()
+    busy.open_supplement()
+    assert busy.seal() == ["Company 2, Inc.", "Tide Guild"]
+
+
+@pytest.mark.integration
+def test_signature_is_not_carried_into_a_stricter_round(busy):
+    busy.countersign(1)
+    configure(assurance="strict")
+    busy.seal()
+    round_id = busy.open_supplement()
+    assert db.fetch(tally.get_tally, round_id, busy.scenario.staff.at).unanswered == 1
+    assert busy.read_manifest() == ""
