@@ -179,13 +179,14 @@ def carry_over(session: Session, act: Actor, round_id: str) -> None:
         session, drafting.load_letter(session, view.letter_id), member_ids
     ).keys()
     deferred = [signoff for signoff in deferred if signoff.is_supporter or signoff.member_id in member_ids]
-    if moving_ids := member_ids | {signoff.member_id for signoff in deferred}:
+    if member_ids or deferred:
         letter_id = start_supplement(session, act, issue_id=original.id)
         target = signoffs.get_round_unchecked(
             session, _enrol_members(session, act, letter_id, view, member_ids)
         )
-        move_requests(session, view.letter_id, moving_ids, build_round_stage(target))
         copy_signatures(session, act, view, target, deferred)
+        member_ids |= {line.member_id for line in get_roll(session, target.id, supporters=True)}
+        move_requests(session, view.letter_id, member_ids, build_round_stage(target))
 
 
 def _list_unanswered_ids(session: Session, view: signoffs.RoundView) -> set[str]:

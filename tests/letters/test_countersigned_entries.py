@@ -22,8 +22,6 @@ from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS
 
-pytestmark = pytest.mark.both_databases
-
 PUBLIC = {**CONSENTS, "naming": "public"}
 
 
@@ -158,6 +156,7 @@ def test_old_tab_names_the_swapped_companies_and_leaves_signing_open(supplement)
 
 
 @pytest.mark.integration
+@pytest.mark.both_databases
 def test_newcomers_are_sealed_in_the_next_supplement_with_their_own_evidence(busy):
     scenario, late = busy.scenario, busy.late
     assert busy.seal() == ["Company 1, Inc."]

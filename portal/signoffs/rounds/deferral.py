@@ -29,8 +29,8 @@ CARRY_OVER_JOB: Final = "letters.carry_over"
 def defer_newcomers(session: Session, act: Actor, round_id: str, manifest: str) -> None:
     """Defer an open supplement's signatures that *manifest* lacks. The caller then closes the round.
 
-    Reservations, offline answers, corrections and the review of a supporter's changed entry belong to one
-    round. A signature that involves one stays, so the officer is asked again.
+    Reservations, offline answers and corrections belong to one round. A signature that involves one stays,
+    so the officer is asked again.
     """
     view = build_round_view(session, db.lock_row(session, Round, round_id))
     if not view.collects_late_signatures or view.state is not RoundState.open or view.amendments:
@@ -40,8 +40,7 @@ def defer_newcomers(session: Session, act: Actor, round_id: str, manifest: str) 
     if shown.keys() - signatures.keys():  # Someone has left, so the officer must look again anyway.
         return
     for member_id, signoff in signatures.items():
-        must_stay = signoff.reservation or signoff.recorded or (signoff.is_supporter and signoff.sequence > 1)
-        if member_id not in shown and not must_stay:
+        if member_id not in shown and not (signoff.reservation or signoff.recorded):
             session.add(DeferredSignoff(round_id=round_id, member_id=member_id, copy_id=new_id()))
             log.append(session, act, "signoffs:signoff:deferred", signoff.id, {"round": round_id})
     session.flush()

@@ -23,6 +23,7 @@ from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.schedule import snapshots
+from portal.signoffs.sign_on.entries import restrict_entries
 
 _DIGEST_LENGTH: Final = 24
 _MAX_DIFFERENCES: Final = 50
@@ -63,6 +64,8 @@ def get_signatures(session: Session, view: RoundView, at: datetime) -> dict[str,
 def list_entries(session: Session, view: RoundView, at: datetime) -> list[LetterEntry]:
     """Return the letter's entries: members, then supporters."""
     signatures, lines = get_signatures(session, view, at), _get_lines(session, view)
+    supporters = [signoff for signoff in signatures.values() if signoff.is_supporter]
+    signatures |= {signoff.member_id: signoff for signoff in restrict_entries(session, supporters)}
     signed = snapshots.get_signed_submissions(signatures.values())
     works: dict[str, list[str]] = {member_id: [] for member_id in signatures}
     for row in snapshots.build_round_schedule(session, view.id, view.campaign_id, signed) if signed else ():
