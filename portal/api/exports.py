@@ -53,6 +53,7 @@ EXPORT_TABLES: Final = {
     "rounds": ExportTable(msg("Signing rounds"), "campaigns"),
     "signoffs": ExportTable(msg("Companies’ answers"), "rounds"),
     "sign_on_requests": ExportTable(msg("Requests to sign"), "drafts"),
+    "supporters": ExportTable(msg("Supporters"), "drafts"),
     "issues": ExportTable(msg("Issued letters"), "campaigns"),
     "letters": ExportTable(msg("Published letters")),
     "deliveries": ExportTable(msg("Deliveries"), "campaigns"),

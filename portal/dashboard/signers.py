@@ -26,7 +26,9 @@ def list_signers(
         return ()
     people = list_requested_people(session, member_ids)
     if member_ids is None:
-        people += [*list_planned_people(session), *list_applicants(session)]
+        known = {(person.name, address_key(person.email)) for person in people}
+        people += list_planned_people(session)
+        people += [new for new in list_applicants(session) if (new.name, address_key(new.email)) not in known]
     unique_people: dict[tuple[str, str, str | None], RequestedPerson] = {}
     requested_identities = {(person.name, address_key(person.email)) for person in people if person.sent_at}
     for person in people:

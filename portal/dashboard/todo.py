@@ -451,9 +451,9 @@ def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoI
     if withdrawals := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
-                "%(n)s member has withdrawn its signature from %(reference)s since the reference number "
+                "%(n)s signatory has withdrawn its signature from %(reference)s since the reference number "
                 "was assigned.",
-                "%(n)s members have withdrawn their signatures from %(reference)s since the reference "
+                "%(n)s signatories have withdrawn their signatures from %(reference)s since the reference "
                 "number was assigned.",
                 len(withdrawals),
                 reference=issue.reference,

@@ -56,6 +56,7 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "signoffs/sign_on_accepted": msg("Request to sign accepted"),
     "signoffs/sign_on_rejected": msg("Request to sign rejected"),
     "signoffs/works_replaced": msg("Works list replaced"),
+    "signoffs/supporter_dropped": msg("Supporter’s signature lapsed"),
     "signoffs/sign_on_lapsed": msg("Request to sign lapsed"),
     "signoffs/quorum_reached": msg("Quorum met"),
     "signoffs/quorum_missed": msg("Quorum not met"),

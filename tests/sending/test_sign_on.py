@@ -164,7 +164,9 @@ def test_requests_are_rate_limited(app, office, path, monkeypatch, kind, email, 
     buckets = [replace(b, free=-6) if b.kind == kind else b for b in rate_limits.LIMITS["sign-on"]]
     monkeypatch.setitem(rate_limits.LIMITS, "sign-on", buckets)
     Visitor(app, path).ask()
-    assert "Harbourmaster" in Visitor(app, path, address).ask(429, email=email)
+    visitor = Visitor(app, path, address)
+    assert "Harbourmaster" in visitor.ask(429, email=email)
+    assert int(visitor.response.headers["Retry-After"]) > 0
     assert len(read_emails("signoffs/code")) == 1
     if kind != "sign-on-letter":
         Visitor(app, path, "192.0.2.3").ask(email="third@tide.example")
@@ -261,3 +263,17 @@ def test_sender_of_request_can_be_found_and_erased(visitor, office):
     preview = db.read(erasure.preview_erasure, office.staff, person_id=person.id)
     db.run(erasure.erase_account, office.staff, person_id=person.id, shown=preview.digest)
     assert not list_states(office)
+
+
+def test_pasted_invisible_characters_are_removed_and_a_spelling_keeps_its_joiner(app, office, path):
+    persian = "کتاب\u200cهای دریا"
+    Visitor(app, path).ask(422, organisation="Ti\u202ede")
+    Visitor(app, path).ask(organisation=persian, title="Harbour\u00admaster\u200b")
+    assert office.column("SELECT organisation || title FROM sign_on_request") == [f"{persian}Harbourmaster"]
+
+
+def test_oversized_logo_is_reported_on_the_form(app, path, monkeypatch):
+    monkeypatch.setattr(requests, "get_signatory_style", lambda _frame: "logos")
+    page = Visitor(app, path).ask(422, logo=(io.BytesIO(bytes(13 << 20)), "photo.png"))
+    assert "smaller than 10 MB" in page
+    assert "Harbourmaster" in page

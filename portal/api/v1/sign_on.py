@@ -33,10 +33,32 @@ class SignOnRequest(ResponseModel):
         Field(
             description="Reasons to check the request: outdated (the text or terms have changed since), "
             "duplicate (resembles another request or supporter), member (resembles a member), free_mail "
-            "(uses a free email provider) or logo (includes a logo)."
+            "(uses a free email provider), logo (includes a logo) or mentioned (the text has a name that "
+            "is to be withheld)."
         ),
     ]
     similar_members: Annotated[list[str], Field(description="The IDs of members that resemble this company.")]
+
+
+class Supporter(ResponseModel):
+    """An accepted supporter with its last answer. The signer is the current one, and is empty if erased."""
+
+    id: str
+    round_id: str
+    organisation: str
+    location: str
+    state: Annotated[
+        str,
+        Field(
+            description="signed, waits (for the end of an objection period), sign_again, left_out (did not "
+            "sign the final text) or withdrawn."
+        ),
+    ]
+    naming: str
+    signer_name: str
+    signer_email: str
+    signoff_id: str
+    answered_at: datetime
 
 
 class SignOnSelection(RequestModel):
@@ -86,3 +108,11 @@ def reject_sign_on_requests(
 ) -> SignOnOutcome:
     """Reject requests and email each signer."""
     return SignOnOutcome.of(review.reject_requests(session, act, letter_id=letter_id, **body.model_dump()))
+
+
+@api.route("GET /drafts/{letter_id}/supporters", Scope.sign_on_read, msg("List supporters"))
+def list_supporters(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Supporter]:
+    """List the supporters of an original letter and its supplements, except voided ones."""
+    found = queue.find_queue(session, act, letter_id=letter_id)
+    rows = found.rows if found and found.original.letter_id == letter_id else ()
+    return paging.page(Supporter.model_validate(row.as_json()) for row in rows)

@@ -9,6 +9,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.disclosure import Disclosure, Effect, find_disclosures
 from portal.letters.record.schema import ScheduledWork, iter_blocks
+from portal.letters.record.supporters import list_supporters
 from portal.signoffs.disclosure.matcher import TermKind
 
 _FIXES: Final = {
@@ -27,10 +28,17 @@ def check_disclosure(
     Until the answers are final, anyone may stay unnamed, so every mention is a warning.
     """
     reported = set()
+    supporter_ids = {supporter["member"] for supporter in list_supporters(full)}
     for mention in find_disclosures(full, works, hide_all=not is_final):
         if (key := (mention.term, mention.part, mention.exhibit, mention.effect)) not in reported:
             reported.add(key)
             message = mention.message if is_final else _describe_risk(mention)
+            if (
+                is_final
+                and mention.effect is Effect.blocks
+                and supporter_ids.intersection(mention.member_ids)
+            ):
+                message = msg("%(problem)s Alternatively, void the supporter’s signature.", problem=message)
             yield Finding("mention", message, is_final and mention.effect is Effect.blocks, get_fix(mention))
 
 

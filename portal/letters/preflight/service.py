@@ -32,6 +32,7 @@ from portal.letters.preflight import disclosure, layout, publication
 from portal.letters.preflight.contents import LetterContents, count_contents
 from portal.letters.preflight.findings import OVERDUE, Finding
 from portal.letters.preflight.planned import build_planned_record
+from portal.letters.preflight.supporters import check_duplicates, check_entries, check_resending
 from portal.letters.record import schema as records
 from portal.letters.record.supporters import list_supporters
 from portal.letters.register import queries
@@ -162,7 +163,14 @@ def check_planned_letter(
     if original := planned.frame.get("supplements"):
         full["supplements"] = queries.describe_supplemented_letter(session, original)
     choice = publication.find_publication_choice(session, planned.letter.id, full["sections"])
-    return run_preflight(_add_sample_reference(session, full, house), works, is_final=False, choice=choice)
+    findings = run_preflight(
+        _add_sample_reference(session, full, house), works, is_final=False, choice=choice
+    )
+    return (
+        *findings,
+        *check_duplicates(session, full),
+        *(() if original else check_resending(session, planned.letter.id)),
+    )
 
 
 def check_draft(session: Session, act: Actor, *, letter_id: str, house: Installation) -> tuple[Finding, ...]:
@@ -211,6 +219,7 @@ def review_round(session: Session, act: Actor, *, round_id: str, house: Installa
     findings = (
         *_check_withdrawals(session, round_id),
         *checked.findings,
+        *check_entries(session, act, checked.record, round_id),
         *(() if "supplements" in frozen.frame else _check_typed_signatories(frozen.document)),
         *(_check_recovery(session, round_id) if house.log_key.series else ()),
     )
@@ -238,6 +247,7 @@ def check_snapshot(
         opened_on=view.opened_at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).date(),
         seal=check_seal(house, act.at, is_final=is_final),
     )
+    findings = (*findings, *check_duplicates(session, full, frozen.round_id))
     return CheckedLetter(publication.apply_publication_choice(full, choice), works, findings)
 
 

@@ -15,8 +15,14 @@ from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual_message
 
 
-def describe_withdrawals(n: int) -> LazyMessage:
-    """Return the message that *n* members have withdrawn since the letter was numbered."""
+def describe_withdrawals(n: int, *, has_supporters: bool = False) -> LazyMessage:
+    """Return the message that *n* signatories have withdrawn since the letter was numbered."""
+    if has_supporters:
+        return msg_plural(
+            "%(n)s organisation has withdrawn its signature since the reference number was assigned.",
+            "%(n)s organisations have withdrawn their signatures since the reference number was assigned.",
+            n,
+        )
     return msg_plural(
         "%(n)s member has withdrawn its signature since the reference number was assigned.",
         "%(n)s members have withdrawn their signatures since the reference number was assigned.",
@@ -210,8 +216,8 @@ class LetterAddenda:
 
     def iter_own_messages(self, *, withdrawals: bool) -> Iterator[LazyMessage]:
         """Yield the messages about this letter only, excluding related letters."""
-        if withdrawals and self.gone:
-            yield describe_withdrawals(self.gone)
+        if withdrawals and (count := self.gone + self.supporters.gone):
+            yield describe_withdrawals(count, has_supporters=bool(self.supporters.gone))
         yield from (notice.message for notice in self.notices)
 
     def _describe_supplements(self) -> Iterator[LazyMessage]:

@@ -23,8 +23,11 @@ def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | Non
     for seat in members.list_active_seats(session, None):
         yield None, members.Recipient(seat.id, seat.email, seat.language, seat.person_name, {})
     roll = members.include_merge_targets(session, (line.member_id for line in get_roll(session, round_id)))
-    supporters = tally.get_latest_answers(session, round_id, supporters=True)
-    supporter_ids = [member_id for member_id, signoff in supporters.items() if signoff.approves]
+    supporter_ids = [line.member_id for line in get_roll(session, round_id, supporters=True)]
+    history = tally.list_signoff_history(session, round_id) if supporter_ids else ()
+    approves = {signoff.member_id: signoff.approves for signoff in history if not signoff.is_after_numbering}
+    # A supporter without an answer signed an earlier text, and was asked to sign again.
+    supporter_ids = [member_id for member_id in supporter_ids if approves.get(member_id, True)]
     for member_id, recipients in list_round_recipients(session, round_id, [*roll, *supporter_ids]).items():
         for recipient in recipients:
             yield member_id, recipient

@@ -14,7 +14,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
-from portal.core.i18n.messages import LazyMessage, msg_plural
+from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.letters.models import Issue
 from portal.letters.record.schema import VISIBLE_CONSENTS, Consent, EditionKind
@@ -44,13 +44,7 @@ class WithdrawalSummary:
     @property
     def message(self) -> LazyMessage:
         """The message that reports the number of withdrawals."""
-        if not self.has_supporters:
-            return describe_withdrawals(self.total)
-        return msg_plural(
-            "%(n)s organisation has withdrawn its signature since the reference number was assigned.",
-            "%(n)s organisations have withdrawn their signatures since the reference number was assigned.",
-            self.total,
-        )
+        return describe_withdrawals(self.total, has_supporters=self.has_supporters)
 
     def as_json(self) -> dict[str, Any]:
         """Return the summary as JSON, with times in RFC 3339 (UTC)."""

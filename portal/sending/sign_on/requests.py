@@ -27,6 +27,7 @@ from portal.identity import rate_limits
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.letters.service import find_letter_issue
 from portal.lib.pdf.images import describe_image
+from portal.lib.pdf.text.sequences import remove_joiners
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
 from portal.members.registry.printing import check_printable
@@ -140,7 +141,9 @@ def _admit(session: Session, act: Actor, token: str, application: Application) -
 
 def _iter_errors(application: Application) -> Iterator[FieldError]:
     for field, text in application.texts.items():
-        if message := check_line(text, MAX_TEXT) or check_printable(text):
+        # Joiners that are part of a spelling are allowed, but count towards the length.
+        visible = remove_joiners(text) if len(text) <= MAX_TEXT else text
+        if message := check_line(visible, MAX_TEXT) or check_printable(text):
             yield FieldError(field, message)
     if message := get_email_error(application.email):
         yield FieldError("email", message)

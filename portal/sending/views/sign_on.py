@@ -34,8 +34,13 @@ from portal.web.context import current_actor
 from portal.web.csrf import needs_emailed_code
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
+from portal.web.responses import add_retry_after
 
 _TEXT_FIELDS: Final = ("organisation", "location", "name", "title")
+_INVISIBLE: Final = str.maketrans("", "", "\u00ad\u200b\u200e\u200f\u2060\ufeff")
+"""Soft hyphens, zero-width spaces and direction marks, which are pasted unseen and spell nothing."""
+_MAX_FORM_BYTES: Final = 3 * MAX_LOGO_BYTES
+"""Enough for a photograph that is too large to be reported on the form, with the other fields kept."""
 _View = Callable[[str], ResponseReturnValue]
 
 
@@ -64,8 +69,11 @@ class _SignOnForm(LinkForm):
 
     def read_application(self) -> requests.Application:
         return requests.Application(
-            {field: " ".join((self[field].data or "").split()) for field in _TEXT_FIELDS},
-            (self.email.data or "").strip(),
+            {
+                field: " ".join((self[field].data or "").translate(_INVISIBLE).split())
+                for field in _TEXT_FIELDS
+            },
+            (self.email.data or "").translate(_INVISIBLE).strip(),
             self.naming.data or "",
             bool(self.corrections.data),
             self.displayed_digests,
@@ -90,7 +98,7 @@ def _hide_token_url(view: _View) -> _View:
     return wrapper
 
 
-@public(bp, "/sign-on/<token>", ("GET", "POST"), most_bytes=MAX_LOGO_BYTES + (1 << 20))
+@public(bp, "/sign-on/<token>", ("GET", "POST"), most_bytes=_MAX_FORM_BYTES)
 @needs_emailed_code
 @_hide_token_url
 def sign_on(token: str) -> ResponseReturnValue:
@@ -115,7 +123,7 @@ def sign_on(token: str) -> ResponseReturnValue:
         raise
     except PortalError as error:
         render = _render_form if action == "submit" or isinstance(error, StaleDataError) else _render_code
-        return render(page, form, to_form_errors(error))[0], error.status
+        return add_retry_after((render(page, form, to_form_errors(error))[0], error.status), error)
     return _render_code(page, form)
 
 

@@ -14,6 +14,7 @@ from portal.letters import supplements
 from portal.letters.bundles.tasks import collect_bundle_files
 from portal.letters.issuance import service as issuance
 from portal.letters.pdf.certificate import render_certificate_pdf
+from portal.letters.register.addenda import LetterAddenda, SupporterGroup
 from portal.signoffs import service as signoffs
 from portal.signoffs import supporters
 from portal.signoffs.consents import Naming
@@ -190,3 +191,8 @@ def test_queries_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, m
     few, many = count_statements(2), count_statements(40)
     # The log needs a statement more or fewer depending on its size, and each supplement adds a few.
     assert all(more - fewer < 20 for fewer, more in zip(few, many, strict=True)), (few, many)
+
+
+def test_cover_note_reports_a_supporters_withdrawal():
+    addenda = LetterAddenda(signed=2, supporters=SupporterGroup(signed=1, gone=1))
+    assert "1 organisation has withdrawn" in addenda.list_messages(withdrawals=True)[0].render("en")

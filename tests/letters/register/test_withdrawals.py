@@ -155,7 +155,7 @@ def test_pages_and_api_count_withdrawals_and_publicly_name_only_consenting_membe
         assert "2 members have withdrawn" in "\n".join(report.lines("en"))
         assert report.as_json("en")["withdrawn_since"]["total"] == 2
         staff_client = client_of(app, scenario.staff)
-        assert f"2 members have withdrawn their signatures from {reference}" in staff_client.get("/").text
+        assert f"2 signatories have withdrawn their signatures from {reference}" in staff_client.get("/").text
         staff_page = staff_client.get(f"/issues/{issue.id}").text
         assert public_name in staff_page
         assert hidden_name in staff_page
