@@ -71,6 +71,7 @@ def insert_signoff(
             "printed": printed,
             "voided": voided,
         },
+        is_confirmed=True,
     )
     return record_signoff(session, act, new)
 

@@ -1,7 +1,4 @@
-"""Query one member's sign-offs in all rounds of a letter. The caller checks access.
-
-The functions share one query, so a page that calls them all runs it once.
-"""
+"""Query one member's earlier sign-offs. The caller checks access."""
 
 from __future__ import annotations
 
@@ -14,7 +11,8 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.drafting import service as drafting
 from portal.signoffs import tally
-from portal.signoffs.consents import fit_consents, narrow_consents
+from portal.signoffs.answers.earlier_choices import find_earlier_choices
+from portal.signoffs.consents import fit_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import APPROVALS, Round, Signoff
 from portal.signoffs.rounds.queries import get_revision_by_digest
@@ -50,28 +48,14 @@ def find_last_approved_revision(
 
 
 def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mapping[str, Any] | None:
-    """Return the consents of the member's latest approval of a letter, even if it has answered again since.
-
-    An approval that staff voided can narrow the one before it, but not widen it.
-    """
-    rows = _query_newest_first(session, letter_id, member_id)
-    voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
-    last: Mapping[str, Any] | None = None
-    for row in rows:
-        if row.decision in APPROVALS:
-            last = narrow_consents(last or row.consents, row.consents)
-            if row.id not in voided:
-                break
-    return last
+    """Return the member's last consents in the letter's case. See `find_earlier_choices`."""
+    campaign_id = drafting.load_letter(session, letter_id).campaign_id
+    return find_earlier_choices(session, campaign_id, {member_id: ""}).get(member_id)
 
 
 def get_earlier_consents(session: Session, view: RoundView, member_id: str) -> Mapping[str, Any] | None:
-    """Return `get_last_consents` for a round's letter, or else for the letter that it supplements."""
+    """Return `get_last_consents` as they apply to a round's letter."""
     last = get_last_consents(session, view.letter_id, member_id)
-    if last is None and "supplements" in view.frame:
-        original = drafting.load_letter(session, view.letter_id).supplements
-        assert original is not None
-        last = get_last_consents(session, session.get_one(Round, original.round_id).letter_id, member_id)
     return last and fit_consents(last, view.frame["addressee"])
 
 

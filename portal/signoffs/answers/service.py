@@ -24,6 +24,7 @@ from portal.drafting import read_confirmations
 from portal.signoffs import emails, tally
 from portal.signoffs.answers import merged_entries, preparation
 from portal.signoffs.answers.entry import add_latin_name, confirm_entry
+from portal.signoffs.answers.narrowing import narrow_signoff_rows
 from portal.signoffs.consents import Consents, fit_consents, parse_consents
 from portal.signoffs.dto import ReceiptView, RollLine, RoundView, SignoffView
 from portal.signoffs.models import (
@@ -66,6 +67,7 @@ class NewSignoff:
 
     ``authority`` comes from `require_live_seat`. ``evidence`` holds any of the optional arguments of
     `build_signoff_document`: ``prepared``, ``recorded``, ``after_number``, ``printed`` and ``voided``.
+    For ``is_confirmed``, see `store_signoffs`.
     """
 
     round: RoundView
@@ -78,6 +80,7 @@ class NewSignoff:
     reservation: Mapping[str, str] | None = None
     authority: Mapping[str, Any] | None = None
     evidence: Mapping[str, Any] = field(default_factory=dict)
+    is_confirmed: bool = False
 
 
 def submit_signoff(
@@ -142,6 +145,7 @@ def submit_signoff(
         reservation=objection,
         authority=authority,
         evidence={"prepared": prepared, "printed": printed},
+        is_confirmed=True,
     )
     return record_signoff(session, act, new)
 
@@ -353,8 +357,8 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
     last = db.first_or_none(_query_last_sequence(session, new.round.id, member_id))
     read_at = read_confirmations.get_read_time(session, act, revision_id=new.round.revision_id)
     columns = build_signoff_row(act, new, sequence=last.sequence + 1 if last else 1, read_at=read_at)
-    store_signoffs(session, act, [columns])
-    row = Signoff(**columns)
+    (stored,) = store_signoffs(session, act, [columns], is_confirmed=new.is_confirmed)
+    row = Signoff(**stored)
     if new.reservation is not None:
         _create_reservation(session, act, new.round, row, new.reservation)
     email_context = {
@@ -423,13 +427,21 @@ def build_signoff_row(
     }
 
 
-def store_signoffs(session: Session, act: Actor, rows: Sequence[Mapping[str, Any]]) -> None:
-    """Insert and log results of `build_signoff_row`. Package-internal."""
+def store_signoffs(
+    session: Session, act: Actor, rows: Sequence[Mapping[str, Any]], *, is_confirmed: bool = False
+) -> Sequence[Mapping[str, Any]]:
+    """Insert and log results of `build_signoff_row`, and return them as stored. Package-internal.
+
+    *is_confirmed* means that the company stated these consents explicitly, through its signer or an offline
+    answer. Any other row passes through `narrow_signoff_rows`.
+    """
+    rows = rows if is_confirmed else narrow_signoff_rows(session, rows)
     db.bulk_insert(session, Signoff.__table__, rows)
     for row in rows:
         # Omit the member and decision. The public sees only a commitment, but staff can read the payload.
         payload = {"round": row["round_id"], "act": row["digest"]}
         log.append(session, act, receipt_document.SIGNOFF_LOG_KIND, row["id"], payload)
+    return rows
 
 
 def _create_reservation(

@@ -210,7 +210,7 @@ class SignoffPageContext:
     """User-specific context for the sign-off page.
 
     ``places``: the user can sign now. ``reviews``: the user can sign an answer prepared by a colleague.
-    ``last_consents``: those of the member's latest approval of this letter, in any round.
+    ``last_consents``: the member's last choices in the case.
     """
 
     since: UnseenChanges | None

@@ -75,7 +75,7 @@ def restrict_consent_choices(form: Form, frame: Mapping[str, Any], member_id: st
             field.data = fit_consents({field.name: field.data}, frame["addressee"])[field.name]
     if member_id in list_issuer_ids(frame):
         form.naming.choices = [("public", _l("Name us publicly as a joint issuer"))]
-        if form.naming.data is None:
+        if form.naming.data is None and not form.is_submitted():
             form.naming.data = "public"
 
 
@@ -196,7 +196,7 @@ class SignoffForm(StepUpForm):
 
         A restricted listing is selected as such, so that it does not follow a wider naming choice.
         """
-        consents = consents or {"naming": None, "corrections": True}
+        consents = {"naming": None, "corrections": True, **(consents or {})}
         self.naming.data, self.corrections.data = consents["naming"], consents["corrections"]
         listing = consents.get("listing", LIKE_NAMING)
         self.listing.data = LIKE_NAMING if listing == consents["naming"] == "public" else listing

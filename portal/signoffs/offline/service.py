@@ -352,6 +352,7 @@ def _create_signoff(
         reason=view.content["reason"],
         reservation=view.content["reservation"],
         evidence={"recorded": _build_provenance(act, view)},
+        is_confirmed=True,  # Only stated consents are entered, on a page that shows the earlier ones.
     )
     return find_receipt_by_key(session, line, signoff.key) or record_signoff(session, act, signoff)
 

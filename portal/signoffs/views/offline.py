@@ -17,6 +17,7 @@ from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
 from portal.members.forms.authority import read_evidence_uploads
 from portal.signoffs import service, tally
+from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.forms.answers import restrict_consent_choices
 from portal.signoffs.forms.offline import (
     ConfirmOfflineAnswerForm,
@@ -162,6 +163,7 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
         problems=problems,
         accepts_answers=view.accepts_answers(act.at),
         current_answer=current,
+        earlier=db.fetch(get_earlier_consents, view, member_id),
         own=current is not None and current.recorded is None,
     )
     return page, 422 if problems or form.errors else 200
@@ -190,6 +192,7 @@ def _render_offline_answer(
         "signoffs/heard_answer.html",
         answer=view,
         round=round_,
+        earlier=db.fetch(get_earlier_consents, round_, view.member_id),
         confirm=confirm_form,
         back=reject_form,
         sent=posted_form,

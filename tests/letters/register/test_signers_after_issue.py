@@ -11,6 +11,8 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
@@ -19,6 +21,7 @@ from portal.letters.issuance.download_links import build_download_context, resol
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.history import get_last_consents
 from tests.application.small_app import client_of, submit
 from tests.signoffs.requests.helpers import (
     EMAIL,
@@ -102,6 +105,20 @@ def is_accessible(client, path):
 
 def list_recipients(template):
     return sorted(recipient for recipient, _ in list_mail(template))
+
+
+def test_follow_up_knows_removed_name_and_choices_made_on_letter_and_supplement(issued):
+    scenario, original_id = issued.scenario, issued.scenario.letter_id
+    issued.run(letters.publish_issue)
+    db.run(supplements.withdraw_name, scenario.signatories[scenario.member_ids[0]], issue_id=issued.issue.id)
+    issued.send_supplement()
+    scenario.sign(2, consents=CONSENTS | {"naming": "unnamed"})
+    scenario.withdraw(2)
+    text = db.fetch(load_revision, scenario.round.revision_id).document
+    follow_up = db.run(create_follow_up_letter, scenario.staff, letter_id=original_id, text=text)
+    last = [db.fetch(get_last_consents, follow_up.id, member_id) for member_id in scenario.member_ids]
+    assert [consents["naming"] for consents in last] == ["addressee", "public", "unnamed"]
+    assert last[1]["listing"] == "withheld"
 
 
 def test_link_without_code_shows_only_what_is_public(issued):

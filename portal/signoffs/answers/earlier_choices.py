@@ -1,0 +1,165 @@
+"""Find a company's last consents in a case: its letters, supplements and follow-ups. Callers check access.
+
+Only a signature of the company itself can widen a choice. Everything else can only narrow it: a voided
+signature, a removed public name, a merged record, and whatever was chosen from the same email address.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
+from typing import Any, Final, NamedTuple
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.drafting.models import Letter
+from portal.members.models import Member, Merged
+from portal.signoffs.consents import Naming, narrow_consents
+from portal.signoffs.models import SUPPORTER_KIND, Round, Signoff
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.sign_on.models import SignOnRequest
+
+# The register belongs to a higher layer, so its models cannot be imported.
+_ISSUES: Final = sa.table("letter_issue", sa.column("id", db.Id), sa.column("campaign_id", db.Id))
+_NOTICES: Final = sa.table(
+    "letter_notice",
+    sa.column("issue_id", db.Id),
+    sa.column("kind", sa.String),
+    sa.column("members", db.Json),
+    sa.column("at", db.Instant),
+)
+
+
+class _Choice(NamedTuple):
+    at: datetime
+    consents: Mapping[str, Any]
+    can_widen: bool = False
+
+
+def find_earlier_choices(
+    session: Session, campaign_id: str, addresses: Mapping[str, str]
+) -> dict[str, Mapping[str, Any]]:
+    """Return the last consents of each company that has any, by id. A choice that is unknown is left out.
+
+    *addresses* maps each company's id to the key of the email address from which it is signing on, or to ""
+    to use those of its signers. The number of statements does not depend on the number of companies.
+    """
+    keys = tuple(filter(None, addresses.values()))
+    related = defaultdict(list)
+    for row in (
+        *_query_signers_requests(session, campaign_id, tuple(addresses)),
+        *_query_by_address(session, campaign_id, keys),
+    ):
+        related[row.owner].append(row)
+    other_ids = {row.member_id for rows in related.values() for row in rows if row.member_id}
+    histories = _load_histories(session, campaign_id, {*addresses, *other_ids})
+    found = {}
+    for member_id, address in addresses.items():
+        choices = list(histories[member_id])
+        for row in (*related[member_id], *related[address]):
+            if row.member_id is None:
+                choices.append(_Choice(row.confirmed_at, {"naming": row.naming.value}))
+            elif (other := _combine(histories[row.member_id])) and "naming" in other.consents:
+                choices.append(_Choice(other.at, {"naming": other.consents["naming"]}))
+        if (last := _combine(choices)) and last.consents:
+            found[member_id] = last.consents
+    return found
+
+
+def _combine(choices: Sequence[_Choice]) -> _Choice | None:
+    """Apply the choices in order of time. A listing choice outlasts a letter that did not ask for one."""
+    consents: dict[str, Any] = {}
+    for choice in sorted(choices, key=lambda choice: choice.at):
+        if choice.can_widen:
+            consents.update(choice.consents)
+        else:
+            limits = {key: value for key, value in choice.consents.items() if value != "public"}
+            consents = narrow_consents(limits | consents, limits)
+    return _Choice(max(choice.at for choice in choices), consents) if choices else None
+
+
+def _load_histories(session: Session, campaign_id: str, ids: Iterable[str]) -> dict[str, list[_Choice]]:
+    """Return the choices of each record. A duplicate's last choice takes effect when it is merged."""
+    all_ids, merges = list(ids), list[Merged]()
+    pending = tuple(all_ids)
+    while found := _query_merges(session, pending):
+        merges += found
+        pending = tuple(merge.member_id for merge in found)
+        all_ids += pending
+    rows = _query_signoffs(session, campaign_id, tuple(all_ids))
+    voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
+    histories = defaultdict(list)
+    for row in rows:
+        if row.consents:
+            histories[row.member_id].append(_Choice(row.at, row.consents, row.id not in voided))
+    for notice in _query_name_removals(session, campaign_id) if any(row.frozen_at for row in rows) else ():
+        for member_id in notice.members:
+            histories[member_id].append(_Choice(notice.at, {"naming": Naming.addressee.value}))
+    for merge in reversed(merges):
+        if last := _combine(histories[merge.member_id]):
+            histories[merge.into_id].append(_Choice(max(last.at, merge.at), last.consents))
+    return histories
+
+
+@db.prepared_query
+def _query_merges(member_ids: tuple[str, ...]) -> sa.Select[Merged]:
+    return sa.select(Merged).where(Merged.into_id.in_(member_ids))
+
+
+@db.prepared_query
+def _query_signoffs(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
+    # Concurrent answers can be stored out of the order of their times. Within a letter, the sequence decides.
+    order = (Round.number, Signoff.sequence)
+    at = sa.func.max(Signoff.at).over(partition_by=(Signoff.member_id, Round.letter_id), order_by=order)
+    return (
+        sa.select(
+            Signoff.id, Signoff.member_id, Signoff.consents, Signoff.act, Round.frozen_at, at.label("at")
+        )
+        .join(Round, Round.id == Signoff.round_id)
+        .join(Letter, Letter.id == Round.letter_id)
+        .where(Letter.campaign_id == campaign_id, Signoff.member_id.in_(member_ids))
+        .order_by(Round.letter_id, *order)
+    )
+
+
+@db.prepared_query
+def _query_name_removals(campaign_id: str) -> sa.Executable:
+    return (
+        sa.select(_NOTICES.c.members, _NOTICES.c.at)
+        .join(_ISSUES, _ISSUES.c.id == _NOTICES.c.issue_id)
+        .where(_ISSUES.c.campaign_id == campaign_id, _NOTICES.c.kind == "unnaming")
+    )
+
+
+def _select_requests(campaign_id: str, owner: sa.SQLColumnExpression[str]) -> sa.Select[Any, Any, Any, Any]:
+    return (
+        sa.select(
+            owner.label("owner"), SignOnRequest.member_id, SignOnRequest.naming, SignOnRequest.confirmed_at
+        )
+        .join_from(SignOnRequest, Letter, Letter.id == SignOnRequest.letter_id)
+        .where(Letter.campaign_id == campaign_id, SignOnRequest.confirmed_at.is_not(None))
+    )
+
+
+@db.prepared_query
+def _query_signers_requests(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
+    """Select the sign-on requests of the companies' signers, except those accepted as a member's answer."""
+    is_for_member = sa.exists().where(Member.id == SignOnRequest.member_id, Member.kind != SUPPORTER_KIND)
+    return (
+        _select_requests(campaign_id, SignatureRequest.member_id)
+        .join(SignatureRequest, SignatureRequest.email_key == SignOnRequest.email_key)
+        .where(SignatureRequest.member_id.in_(member_ids), ~SignatureRequest.for_works, ~is_for_member)
+    )
+
+
+@db.prepared_query
+def _query_by_address(campaign_id: str, keys: tuple[str, ...]) -> sa.Executable:
+    """Select the sign-on requests from these addresses, and the companies for which they sign."""
+    signers = sa.select(SignatureRequest.email_key, SignatureRequest.member_id, sa.null(), sa.null())
+    return sa.union(
+        _select_requests(campaign_id, SignOnRequest.email_key).where(SignOnRequest.email_key.in_(keys)),
+        signers.where(SignatureRequest.email_key.in_(keys), ~SignatureRequest.for_works),
+    )
