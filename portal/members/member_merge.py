@@ -49,6 +49,14 @@ class MergedEntry:
 
 def resolve_merged_member(session: Session, _act: Actor, *, member_id: str) -> str:
     """Return a member's current ID: its own, or that of the entry it was merged into."""
+    return get_company_id(session, member_id)
+
+
+def get_company_id(session: Session, member_id: str) -> str:
+    """Like `resolve_merged_member`, without an actor."""
+    member = db.get_row(session, Member, member_id)
+    if member is None or member.left_at is None or member.is_supporter:
+        return member_id
     seen = {member_id}
     while (row := session.get(Merged, member_id)) is not None and row.into_id not in seen:
         member_id = row.into_id
@@ -59,11 +67,22 @@ def resolve_merged_member(session: Session, _act: Actor, *, member_id: str) -> s
 def list_represented_ids(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the actor's member ID, then those of all entries merged into it, directly or through others.
 
-    The result is empty for staff. A signing link was issued for one entry, so it inherits nothing.
+    The result is empty for staff.
     """
     if act.member_id is None:
         return ()
-    return (act.member_id,) if act.grant is not None else _list_with_merged(session, act.member_id)
+    return _list_with_merged(session, act.member_id)
+
+
+def list_company_ids(session: Session, member_id: str) -> tuple[str, ...]:
+    """Return the member's current ID, then those of all entries that were merged into it."""
+    return _list_with_merged(session, get_company_id(session, member_id))
+
+
+def map_merged_ids(session: Session) -> dict[str, str]:
+    """Return the current ID of every entry that has been merged, by its own ID."""
+    merged_ids = session.scalars(sa.select(Merged.member_id)).all()
+    return {member_id: get_company_id(session, member_id) for member_id in merged_ids}
 
 
 @db.cached_query

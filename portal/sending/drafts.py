@@ -23,11 +23,13 @@ from portal.letters.supplements import start_supplement
 from portal.lib.company_names import get_base_key
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
+from portal.members.member_merge import map_merged_ids
 from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import build_roll
 
@@ -154,7 +156,8 @@ def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
     """Return the stored list or, if there is none, the letter's current signers.
 
-    A supplement that has not been sent starts with `list_late_signers`.
+    A supplement that has not been sent starts with `list_late_signers`, and a follow-up with the signers of
+    the case's issued letters.
     """
     require_permission(act, Permission.round_open)
     if planned := list_planned_signers(session, letter_id):
@@ -164,6 +167,8 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
         is_sent = any(view.leads_to_letter for view in list_letter_rounds(session, letter_id))
         return () if is_sent else list_late_signers(session, act, letter=letter)
     sent_requests = requests.list_letter_requests(session, act, letter_id=letter_id)
+    if not sent_requests and letter.number > 1:
+        sent_requests = _get_continuing_signers(session, act, letter)
     return tuple(
         Signer(
             member.names.get(member.language, ""),
@@ -177,6 +182,28 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
         )
         if (request := sent_requests[member.member_id])
     )
+
+
+def _get_continuing_signers(
+    session: Session, act: Actor, letter: drafting.LetterView
+) -> dict[str, requests.SignatureRequestView]:
+    """Return the signers of the case's issued letters, except for companies that said no or have left."""
+    merged, continuing = map_merged_ids(session), set[str]()
+    for letter_id in reversed(drafting.list_active_letter_ids(session, letter.campaign_id)):
+        if issue := find_letter_issue(session, letter_id):
+            answers = tally.get_latest_answers(session, issue.round_id)
+            signed = {key for key, answer in answers.items() if answer.approves}
+            signed -= {late.member_id for late in tally.list_late_withdrawals(session, issue.round_id)}
+            refused = {*answers, *tally.list_members_with_withdrawals(session, issue.round_id)} - signed
+            continuing |= {line.member_id for line in get_roll(session, issue.round_id)}
+            continuing -= refused
+    participants = {line.member_id for line in build_roll(session, letter, include_invited=True)}
+    latest = requests.get_latest_signers(session, act, campaign_id=letter.campaign_id)
+    return {
+        merged.get(key, key): latest[key]
+        for key in sorted(continuing.intersection(latest), key=lambda key: key not in merged)
+        if merged.get(key, key) in participants
+    }
 
 
 def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> tuple[Signer, ...]:
@@ -196,7 +223,11 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
         for view in list_letter_rounds(session, supplement_id):
             round_ids.append(view.id)
             if view.accepts_answers(act.at):
-                waiting -= {line.member_id for line in get_roll(session, view.id)}
+                roll = [line.member_id for line in get_roll(session, view.id)]
+                waiting -= {
+                    *list_round_recipients(session, view.id, roll),
+                    *tally.get_latest_answers(session, view.id),
+                }
     for round_id in round_ids:
         answers = tally.get_latest_answers(session, round_id).values()
         waiting -= {answer.member_id for answer in answers if not answer.approves}

@@ -30,9 +30,10 @@ from portal.notifications.daily_limit import count_sendable_today
 from portal.notifications.mailer import Mailer
 from portal.sending.matching import Match, build_member_row, match_signers
 from portal.sending.signers import Signer
-from portal.signoffs import consents
+from portal.signoffs import consents, tally
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.requests.accounts import list_account_rules
+from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.preview import RoundTerms
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
@@ -52,8 +53,8 @@ from portal.works.published_lists.service import count_unanswered
 class Review:
     """The text, signers and cover data that would be sent.
 
-    ``lines`` is the roll: the signers' companies, new ones under `Match.key`, and the other members that were
-    asked to take part. ``open_round`` is the vote that is running on the letter, if any.
+    ``lines`` is the roll: the signers' companies, new ones under `Match.key`, and the other participants
+    that have someone to notify. ``open_round`` is the vote that is running on the letter, if any.
     """
 
     letter: drafting.LetterView
@@ -63,7 +64,7 @@ class Review:
     frame: Mapping[str, Any]
     open_round: RoundView | None
     asked: frozenset[str] = frozenset()
-    """For a supplement, the ids of the companies on the roll of ``open_round``."""
+    """For a supplement, the ids of the companies in ``open_round`` that have a signer or have answered."""
     citable_list: Mapping[str, Any] | None = None
     """The published list that an annex could cite, as the frame would describe it."""
 
@@ -138,13 +139,12 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         *(
             build_roll_lines(session, letter.campaign_id, sorted(member_ids))
             if letter.supplements and matches
-            else build_roll(session, letter, include_invited=True, also=member_ids)
+            else build_reachable_roll(session, letter, member_ids)
         ),
         *(_build_new_line(match, country) for match in matches if match.member is None),
     )
     rounds = list_letter_rounds(session, letter_id)
     open_round = next((view for view in rounds if view.accepts_answers(act.at)), None)
-    roll = get_roll(session, open_round.id) if open_round and letter.supplements else ()
     return Review(
         letter,
         _load_document(session, act, letter),
@@ -152,9 +152,26 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         lines,
         frame.build_frame(session, act, letter, lines, aliases),
         open_round,
-        frozenset(line.member_id for line in roll),
+        _list_asked(session, open_round) if open_round and letter.supplements else frozenset(),
         describe_current_list(session, campaigns.load_campaign(session, letter.campaign_id)),
     )
+
+
+def build_reachable_roll(
+    session: Session, letter: drafting.LetterView, listed_ids: Sequence[str] = ()
+) -> tuple[RollLine, ...]:
+    """Return the listed members, and the other participants that have a user or a signer to notify."""
+    lines = build_roll(session, letter, include_invited=True, also=listed_ids)
+    others = {line.member_id for line in lines}.difference(listed_ids)
+    seats = members.get_active_seats_by_member(session, others)
+    reachable = {*listed_ids, *seats, *list_letter_signers(session, letter.id, others)}
+    return tuple(line for line in lines if line.member_id in reachable)
+
+
+def _list_asked(session: Session, view: RoundView) -> frozenset[str]:
+    roll = [line.member_id for line in get_roll(session, view.id)]
+    signers = list_letter_signers(session, view.letter_id, roll)
+    return frozenset({*signers, *tally.get_latest_answers(session, view.id)})
 
 
 def _load_document(session: Session, act: Actor, letter: drafting.LetterView) -> Document:

@@ -93,8 +93,8 @@ def send_for_signature(
 
     Unknown companies become members, even if they resemble one (see `Match.similar`).
 
-    The roll is the signers' companies and every other member that was asked
-    to take part. A vote on an earlier revision is cancelled. Repeating the call returns the same round.
+    The roll is the signers' companies and every other participant that has someone
+    to notify. A vote on an earlier revision is cancelled. Repeating the call returns the same round.
     A supplement asks only the signers' companies. If it has an open round, they join that on its terms.
 
     *rule* names members by `Match.key`. *note* says what changed, and is required from the second revision
@@ -162,9 +162,7 @@ def _open_round(
         visibility=terms.visibility,
         officers_needed=terms.officers_needed,
         seal=seal,
-        include_invited=True,
-        also=member_ids.values(),
-        only=member_ids.values() if review.letter.supplements and review.matches else None,
+        only={*member_ids.values(), *other_ids},
         notify=False,
         accept_typed_signatories=accept_typed_signatories,
     )
@@ -285,7 +283,9 @@ def add_signer(
     _lock_registry(session)
     (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=False)
     member_ids = _get_or_create_members(session, act, [match])
-    return _ask_companies(session, act, view, [match], member_ids, message="", about=about)[0]
+    line = signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
+    _request_signatures(session, act, view, [match], member_ids, message="", about=about)
+    return line
 
 
 def _ask_companies(
@@ -297,14 +297,15 @@ def _ask_companies(
     *,
     message: str,
     about: str,
-) -> list[signoffs.RollLine]:
-    """Add the companies to an open round and ask their signers to sign."""
-    lines = [
-        signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
-        for match in matches
-    ]
+) -> None:
+    """Ask the signers to sign in an open round, and add their companies unless they are on its roll."""
+    roll = {line.member_id for line in signoffs.get_roll(session, view.id)}
+    for match in matches:
+        if match.key not in roll:
+            signoffs.add_to_roll(
+                session, act, round_id=view.id, member_id=member_ids[match.key], notify=False
+            )
     _request_signatures(session, act, view, matches, member_ids, message=message, about=about)
-    return lines
 
 
 def _request_signatures(

@@ -199,6 +199,8 @@ def _needs_step_up(act: Actor, form: ReviewForm, letter_review: service.Review) 
 def _submit(
     act: Actor, form: ReviewForm, letter_review: service.Review, rule: dict[str, Any]
 ) -> ResponseReturnValue:
+    if not letter_review.lines and not form.sign_on.data:
+        raise ValidationError([FieldError("", msg("Add at least one signer."))])
     shown_digest = form.seen.data or ""
     form.bind_to("send letter", shown_digest)
     arguments: dict[str, Any] = {

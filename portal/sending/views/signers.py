@@ -19,11 +19,11 @@ from portal.letters import supplements
 from portal.sending import service
 from portal.sending.drafts import list_late_signers, list_typed_signers
 from portal.sending.matching import inspect_signers
+from portal.sending.review import build_reachable_roll
 from portal.sending.signer_table import CheckedRow, SignerTable
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, ParsedSigners, Signer
 from portal.sending.views.base import bp
 from portal.sending.views.signer_form import SignerEntries, SignersForm, read_picked
-from portal.signoffs.rounds.roll import build_roll
 from portal.signoffs.sign_on.links import find_obstacle
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -133,6 +133,6 @@ def _build_preview(entries: SignerEntries) -> ImportPreview | None:
 def _save_signers(act: Actor, letter: drafting.LetterView, entered: Sequence[Signer]) -> str:
     """Save the list and return the id of the letter to review. Raises `ValidationError`."""
     needs_signers = not entered and "sign_on" not in request.form
-    if needs_signers and (letter.supplements or not db.fetch(build_roll, letter, include_invited=True)):
+    if needs_signers and (letter.supplements or not db.fetch(build_reachable_roll, letter)):
         raise ValidationError([FieldError("lines", msg("Add at least one signer."))])
     return db.run(service.save_signers, act, letter_id=letter.id, signers=entered)

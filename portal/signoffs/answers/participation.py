@@ -23,6 +23,7 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.preconditions import lock_roll_entry, require_open
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.service import LinkView, SignatureRequestView
 from portal.signoffs.requests.stage import Stage, build_round_stage, get_stage
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
@@ -54,7 +55,8 @@ def get_own_stage(
         raise NotFound
     if round_id is not None and db.get_row(session, RollEntry, round_id, act.member_id) is None:
         raise NotFound
-    return get_stage(session, letter_id, act.member_id)
+    stages = get_case_stages(session, act.grant.campaign_id, act.member_id) if act.grant else {}
+    return stages.get(letter_id) or get_stage(session, letter_id, act.member_id)
 
 
 def join_letter(session: Session, act: Actor, *, letter_id: str) -> Stage:
@@ -155,6 +157,7 @@ class DraftPage:
     is_open: bool
     has_joined: bool = False
     submission: works.SubmissionView | None = None
+    has_related: bool = False
 
 
 def get_link_page(session: Session, act: Actor, *, link: LinkView) -> DraftPage:
@@ -164,14 +167,10 @@ def get_link_page(session: Session, act: Actor, *, link: LinkView) -> DraftPage:
 
 def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
     """Return the page for an actor whose role comes from a request for this letter."""
-    assert act.grant is not None
     stage, member_id = get_own_stage(session, act, letter_id=letter_id), act.member_id or ""
-    by_member = requests.list_letter_requests(
-        session, act, letter_id=letter_id, for_works=act.grant.for_works
-    )
     submission = works.get_latest_submission(session, stage.campaign_id, member_id)
     return replace(
-        _build_draft_page(session, act, stage, by_member[member_id]),
+        _build_draft_page(session, act, stage, requests.get_granted_request(session, act)),
         has_joined=campaigns.has_joined(session, stage.campaign_id, member_id),
         submission=submission if submission and submission.state != "returned" else None,
     )
@@ -191,6 +190,7 @@ def _build_draft_page(
         ),
         is_numbered=campaign.letter_options.numbered,
         is_open=stage.is_open(act.at),
+        has_related=len(get_case_stages(session, stage.campaign_id, request.member_id)) > 1,
     )
 
 

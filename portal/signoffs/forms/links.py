@@ -42,6 +42,8 @@ class CodeForm(Form):
     """The page that asks for the code."""
 
     task = HiddenField(filters=[lambda task: task if task in set(LinkTask) else LinkTask.sign])
+    letter = HiddenField()
+    """The id of the letter that the page showed. The link may lead to another by the time it is sent."""
     email_code = StringField(
         _l("Six-digit code"), render_kw={"autocomplete": "one-time-code", "inputmode": "numeric"}
     )

@@ -24,7 +24,7 @@ from portal.core.ids import new_id
 from portal.identity import rate_limits
 from portal.identity import service as identity
 from portal.notifications import mailer, outbox
-from portal.signoffs.requests import links
+from portal.signoffs.requests import case, links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.sign_on.models import SignOnRequest
@@ -148,7 +148,8 @@ def _use_code(
 
 
 def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> tuple[SignatureRequest, Stage]:
-    row, stage = links.load_request(session, act, request_id, lock=True)
+    row = links.get_request(session, act, request_id, lock=True)
+    stage = case.choose_stage(session, act.at, row, act.grant.letter_id if act.grant else None)
     if links.list_needing_sign_in(session, [row], stage):
         raise Forbidden(msg("You cannot use an emailed code here. Sign in to continue."))
     if row.wrong_codes >= MAX_WRONG_CODES:

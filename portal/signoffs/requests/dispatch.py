@@ -1,4 +1,7 @@
-"""Store, email and revoke requests. The caller checks permissions and holds the stage's locks."""
+"""Store, email and revoke requests. The caller checks permissions and holds the stage's locks.
+
+Replacing a signer writes to every letter of the case, so the caller must lock the campaign before the stage.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +24,14 @@ from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
 from portal.members.invitations import signers
 from portal.members.invitations.service import get_invitee_name_error
+from portal.members.member_merge import list_company_ids, map_merged_ids
 from portal.signoffs.models import Round
-from portal.signoffs.requests import accounts, links
+from portal.signoffs.requests import accounts, case, links
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.grants import MAX_TITLE
 from portal.signoffs.requests.links import Purpose
-from portal.signoffs.requests.models import SignatureRequest, is_for_letter
-from portal.signoffs.requests.stage import Stage, awaits_answer
+from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case, is_for_letter
+from portal.signoffs.requests.stage import Stage, awaits_answer, get_letter_id, get_request_stage
 
 MAX_MESSAGE: Final = 2_000
 """Maximum length of a personal message, in characters."""
@@ -47,8 +51,8 @@ class Mailing:
 
 
 def select_current(letter_id: str, member_ids: Collection[str]) -> sa.Select[SignatureRequest]:
-    """Select the members' requests for the letter that have not been revoked, oldest first."""
-    query = sa.select(SignatureRequest).where(is_for_letter(letter_id), SignatureRequest.revoked_at.is_(None))
+    """Select the members' current requests for the letter, oldest first."""
+    query = sa.select(SignatureRequest).where(is_for_letter(letter_id), IS_CURRENT)
     return query.where(SignatureRequest.member_id.in_(member_ids)).order_by(SignatureRequest.id)
 
 
@@ -58,19 +62,57 @@ def lock_current(session: Session, letter_id: str, member_ids: Collection[str]) 
     return list(session.scalars(query.execution_options(populate_existing=True)))
 
 
+def select_in_case(session: Session, campaign_id: str, member_id: str) -> sa.Select[SignatureRequest]:
+    """Select the company's current requests for all letters of the case, oldest first."""
+    is_own = SignatureRequest.member_id.in_(list_company_ids(session, member_id))
+    query = sa.select(SignatureRequest).where(is_for_case(campaign_id), is_own, IS_CURRENT)
+    return query.order_by(SignatureRequest.id)
+
+
+def has_signer(session: Session, campaign_id: str, member_id: str) -> bool:
+    """Return True if the company has a signer in the case."""
+    return any(not row.for_works for row in session.scalars(select_in_case(session, campaign_id, member_id)))
+
+
+def lock_case(
+    session: Session, act: Actor, campaign_id: str, member_ids: Collection[str]
+) -> dict[str, list[SignatureRequest]]:
+    """Lock each company's requests in the case, and return them by member id, oldest first.
+
+    Those that an earlier version replaced without revoking them are revoked now, and included.
+    """
+    merged = map_merged_ids(session)
+    by_company: dict[str, list[SignatureRequest]] = {merged.get(key, key): [] for key in member_ids}
+    entry_ids = [*by_company, *(key for key in merged if merged[key] in by_company)]
+    query = (
+        sa.select(SignatureRequest, IS_CURRENT)
+        .where(is_for_case(campaign_id), SignatureRequest.member_id.in_(entry_ids))
+        .where(SignatureRequest.revoked_at.is_(None))
+        .order_by(SignatureRequest.id)
+        .with_for_update(of=SignatureRequest)
+    )
+    for row, is_current in session.execute(query.execution_options(populate_existing=True)).all():
+        by_company[merged.get(row.member_id, row.member_id)].append(row)
+        if not is_current:
+            revoke(session, act, row)
+    return {key: by_company[merged.get(key, key)] for key in member_ids}
+
+
 def send_requests(
     session: Session, act: Actor, invitees: Sequence[signers.Invitee], mailing: Mailing
 ) -> None:
     """Ask one signer per member. A member's current signer keeps the request; anyone else replaces them."""
     stage = mailing.stage
-    existing = defaultdict(list)
-    for current in lock_current(session, stage.letter_id, [invitee.member_id for invitee in invitees]):
-        existing[current.member_id].append(current)
+    existing = lock_case(session, act, stage.campaign_id, [invitee.member_id for invitee in invitees])
     by_purpose = defaultdict(list)
     for row in _build_requests(session, act, invitees, mailing):
-        old = next((old for old in reversed(existing[row.member_id]) if not old.for_works), None)
+        in_case = existing[row.member_id]
+        _end_other_signers(session, act, in_case, row)
+        _hand_over(session, act, in_case, row)
+        on_letter = [old for old in in_case if not old.revoked_at and _is_same_task(session, old, row)]
+        old = on_letter[-1] if on_letter else None
         if old is None or not _can_continue(old, row):
-            _revoke_replaced(session, act, existing[row.member_id], row)
+            _revoke_all(session, act, on_letter)
             by_purpose[Purpose.ask].append(row)
         elif not _is_same_comment_request(old, row):
             by_purpose[compare_stages(session, old, stage)].append(old)
@@ -117,28 +159,56 @@ def compare_stages(session: Session, old: SignatureRequest, stage: Stage) -> Pur
 def replace_request(
     session: Session, act: Actor, invitee: signers.Invitee, mailing: Mailing
 ) -> SignatureRequest:
-    """Send a new request in place of the member's current one, even to the same person."""
+    """Send a new request in place of the member's current ones in the case, even to the same person."""
     (row,) = _build_requests(session, act, [invitee], mailing)
-    existing = lock_current(session, mailing.stage.letter_id, [row.member_id])
+    existing = lock_case(session, act, mailing.stage.campaign_id, [row.member_id])[row.member_id]
     if mailing.stage.round is None:
-        row.comments_due = next((old.comments_due for old in existing if not old.for_works), None)
-    _revoke_replaced(session, act, existing, row)
+        on_letter = (old for old in existing if old.letter_id == row.letter_id and not old.for_works)
+        row.comments_due = next((old.comments_due for old in on_letter), None)
+    if not row.for_works:
+        _end_other_signers(session, act, existing, row)
+    _revoke_all(session, act, [old for old in existing if old.for_works == row.for_works])
     accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
     _store(session, act, [row])
-    email_requests(session, act, [row], mailing.stage, choose_purpose(session, act, row, mailing.stage))
+    if not row.for_works:
+        _hand_over(session, act, existing, row)
+    email_link(session, act, row)
     return row
 
 
-def reissue_request(session: Session, act: Actor, old: SignatureRequest, stage: Stage) -> SignatureRequest:
-    """Replace a signer's request with a copy, which ends its links, codes and sessions. Sends no email."""
+def reissue_request(
+    session: Session, act: Actor, old: SignatureRequest, stage: Stage, *, with_delegations: bool = False
+) -> SignatureRequest:
+    """Replace a signer's requests in the case with copies, which ends their links, codes and sessions.
+
+    *with_delegations* also ends colleagues' requests for the works list. Sends no email.
+    """
+    existing = lock_case(session, act, stage.campaign_id, [old.member_id])[old.member_id]
     columns = "member_id name email email_key language message title declared_at comments_due invitation_id"
     row = _new_request(act, stage, for_works=False, **{name: getattr(old, name) for name in columns.split()})
     row.draft_id = row.draft_id or old.draft_id
-    old.invitation_id = None  # The invitation moves to the new request instead of being revoked.
-    _revoke_replaced(session, act, lock_current(session, stage.letter_id, [row.member_id]), row)
+    _end_other_signers(session, act, existing, row)
+    # The signer's invitations move to the new requests instead of being revoked.
+    invitations = {}
+    for own in existing:
+        if not own.for_works and not own.revoked_at:
+            invitations[own.id], own.invitation_id = own.invitation_id, None
+    _revoke_all(session, act, [own for own in existing if with_delegations or not own.for_works])
     accounts.invite_if_stranded(session, act, row, stage)
     _store(session, act, [row])
+    for replaced_id, copy in _hand_over(session, act, existing, row).items():
+        copy.invitation_id = invitations.get(replaced_id)
     return row
+
+
+def email_link(session: Session, act: Actor, row: SignatureRequest) -> None:
+    """Email the request's holder a new link, about the letter that it leads to."""
+    stage = case.choose_stage(session, act.at, row)
+    if row.invitation_id is None:
+        row = case.get_letter_request(session, row, stage.letter_id)
+    if stage.entry_id not in {None, row.member_id}:  # A merged record is not on that letter's roll.
+        stage = get_request_stage(session, row)
+    email_requests(session, act, [row], stage, choose_purpose(session, act, row, stage))
 
 
 def choose_purpose(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> Purpose:
@@ -156,7 +226,9 @@ def email_requests(
 
 
 def revoke(session: Session, act: Actor, row: SignatureRequest) -> None:
-    """End a request, with its links, code, sessions, unsent emails and pending invitation."""
+    """End a request, with its links, code, sessions, unsent emails and pending invitation. Idempotent."""
+    if row.revoked_at is not None:
+        return
     row.revoked_at, row.code_hash = act.at, None
     session.flush()
     links.cancel_unsent_links(session, act, row.id)
@@ -164,14 +236,53 @@ def revoke(session: Session, act: Actor, row: SignatureRequest) -> None:
     log.append(session, act, "signoffs:request:revoked", row.id, {"round": row.round_id})
 
 
-def _revoke_replaced(
+def _revoke_all(session: Session, act: Actor, rows: Sequence[SignatureRequest]) -> None:
+    for row in rows:
+        revoke(session, act, row)
+
+
+def _is_same_task(session: Session, old: SignatureRequest, row: SignatureRequest) -> bool:
+    is_same_role = (old.member_id, old.for_works) == (row.member_id, row.for_works)
+    return is_same_role and get_letter_id(session, old) == row.letter_id
+
+
+def _end_other_signers(
     session: Session, act: Actor, existing: Sequence[SignatureRequest], row: SignatureRequest
 ) -> None:
-    """Revoke the requests that *row* replaces. A change of signer also ends what the old one delegated."""
-    replaced = [old for old in existing if old.for_works == row.for_works]
-    is_new_signer = not row.for_works and not all(is_same_person(old, row) for old in replaced)
-    for old in existing if is_new_signer else replaced:
-        revoke(session, act, old)
+    """Revoke the requests of any signer other than that of *row*, and what they delegated."""
+    current = (old for old in existing if not old.for_works and not old.revoked_at)
+    member_ids = {old.member_id for old in current if not is_same_person(old, row)}
+    _revoke_all(session, act, [old for old in existing if old.member_id in member_ids])
+
+
+def _hand_over(
+    session: Session, act: Actor, existing: Sequence[SignatureRequest], row: SignatureRequest
+) -> dict[str, SignatureRequest]:
+    """Give the signer of *row* a request for each other letter whose request to sign has just been revoked.
+
+    Returns the new requests by the ids of those that they replace. Sends no email.
+    """
+    latest = {(get_letter_id(session, old), old.member_id): old for old in existing if not old.for_works}
+    person = {
+        name: getattr(row, name)
+        for name in ("name", "email", "email_key", "language", "title", "declared_at")
+    }
+    copies = {
+        old.id: _new_request(
+            act,
+            get_request_stage(session, old),
+            member_id=old.member_id,
+            for_works=False,
+            message=old.message,
+            comments_due=old.comments_due,
+            **person,
+        )
+        for old in latest.values()
+        if old.revoked_at and not _is_same_task(session, old, row)
+    }
+    if copies:
+        _store(session, act, list(copies.values()))
+    return copies
 
 
 def _build_requests(

@@ -21,8 +21,9 @@ from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting.text.document import check_text
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.members.member_merge import get_company_id
 from portal.signoffs.receipts.document import format_evidence_time
-from portal.signoffs.requests import links
+from portal.signoffs.requests import case, links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import Stage
 
@@ -46,28 +47,29 @@ class GrantedRole:
 
 
 def find_granted_role(
-    session: Session, act: Actor, *, request_id: str, user: identity.SessionView
+    session: Session, act: Actor, *, request_id: str, user: identity.SessionView, letter_id: str | None = None
 ) -> GrantedRole | None:
-    """Return the role that the request grants to this session, or None if it grants nothing."""
+    """Return the role that the request grants to this session, or None if it grants nothing.
+
+    The role is for the case's letter *letter_id*, or else for the one that the request's links lead to.
+    """
     row = session.get(SignatureRequest, request_id)
-    if row is None or row.email_key != address_key(user.email):
+    if row is None or row.email_key != address_key(user.email) or not links.is_valid(session, act, row):
         return None
-    stage = links.find_valid_stage(session, act, row)
-    if (
-        stage is None
-        or stage.assurance is Assurance.strict
-        or not _is_strong_enough(session, row, user, stage)
-    ):
+    stage = case.choose_stage(session, act.at, row, letter_id)
+    if stage.assurance is Assurance.strict or not _is_strong_enough(session, row, user, stage):
         return None
     grant = RequestGrant(
         row.id, stage.round_id, stage.campaign_id, stage.letter_id, row.for_works, stage.for_supporter
     )
-    title = row.title if row.declared_at else ""
+    asked = case.get_letter_request(session, row, stage.letter_id)
+    title = asked.title if asked.declared_at else ""
+    member_id = get_company_id(session, row.member_id)
     name = row.name if get_code_request_id(user.factors) else user.person_name
     return GrantedRole(
         grant,
-        row.member_id,
-        links.get_stage_names(session, stage, row.member_id),
+        member_id,
+        links.get_stage_names(session, stage, member_id),
         _get_role(row),
         title,
         name,
@@ -81,7 +83,7 @@ def _is_strong_enough(
         return not links.list_needing_sign_in(session, [row], stage)
     if links.needs_second_factor(session, stage) and not user.is_strong:
         return False
-    return identity.may_act_for(session, session_id=user.id, member_id=row.member_id)
+    return identity.may_act_for(session, session_id=user.id, member_id=get_company_id(session, row.member_id))
 
 
 def _get_role(row: SignatureRequest) -> Role:
@@ -89,12 +91,12 @@ def _get_role(row: SignatureRequest) -> Role:
 
 
 def lock_granted_request(session: Session, act: Actor, permission: Permission) -> SignatureRequest:
-    """Lock the actor's request, to serialize this action with a revocation. Raises `Forbidden`."""
+    """Lock the actor's request for the letter, to serialize with a revocation. Raises `Forbidden`."""
     assert act.grant is not None
-    row = session.get_one(
-        SignatureRequest, act.grant.request_id, with_for_update=True, populate_existing=True
-    )
-    if not links.is_valid(session, act, row) or _get_role(row) not in POLICY[permission].roles:
+    linked = session.get_one(SignatureRequest, act.grant.request_id)
+    row = case.get_letter_request(session, linked, act.grant.letter_id)
+    session.refresh(row, with_for_update=True)
+    if not links.is_valid(session, act, linked) or _get_role(row) not in POLICY[permission].roles:
         raise Forbidden(msg("You are no longer this company’s designated signer."))
     return row
 

@@ -20,13 +20,14 @@ from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.invitations import signers
+from portal.members.member_merge import get_company_id, map_merged_ids
 from portal.notifications import outbox
 from portal.signoffs import emails
 from portal.signoffs.models import RollEntry
 from portal.signoffs.receipts.document import format_evidence_time
-from portal.signoffs.requests import tokens
+from portal.signoffs.requests import case, tokens
 from portal.signoffs.requests.dto import LinkView
-from portal.signoffs.requests.models import SignatureLink, SignatureRequest
+from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest
 from portal.signoffs.requests.stage import Stage, get_request_stage
 from portal.signoffs.rounds.frame import list_issuer_ids
 
@@ -49,19 +50,39 @@ class Purpose(Enum):
 
 
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:
-    """Return True unless the request was revoked, all its links have expired, or its member has left."""
+    """Return True unless the request has ended, all its links have expired, or its member has left."""
     return find_valid_stage(session, act, row) is not None
 
 
 def find_valid_stage(session: Session, act: Actor, row: SignatureRequest) -> Stage | None:
-    """Return the stage that the request opens, or None unless it `is_valid`."""
-    if row.revoked_at is not None or not signers.is_current_member(session, row.member_id):
+    """Return the stage of the request's own letter, or None unless it `is_valid`."""
+    if not _query_current(session, row.id) or has_left(session, row.member_id):
         return None
     stage = get_request_stage(session, row)
-    if _is_recent(act, _get_deadline(stage, row)):
+    if _has_recent_deadline(session, act, row, stage):
         return stage
     last_sent = sa.select(sa.func.max(SignatureLink.sent_at)).where(SignatureLink.request_id == row.id)
     return stage if _is_recent(act, session.scalar(last_sent)) else None
+
+
+@db.prepared_query
+def _query_current(request_id: str) -> sa.Executable:
+    return sa.select(SignatureRequest.id).where(SignatureRequest.id == request_id, IS_CURRENT)
+
+
+def has_left(session: Session, member_id: str) -> bool:
+    """Return True if the company has left the association. Merging its record does not count."""
+    return not signers.is_current_member(session, get_company_id(session, member_id))
+
+
+def _has_recent_deadline(session: Session, act: Actor, row: SignatureRequest, own: Stage) -> bool:
+    """Return True if the deadline of a letter that the request opens keeps its links valid."""
+    if _is_recent(act, _get_deadline(own, row)):
+        return True
+    return not row.for_works and any(
+        _is_recent(act, _get_deadline(stage, case.get_letter_request(session, row, letter_id)))
+        for letter_id, stage in case.get_case_stages(session, own.campaign_id, row.member_id).items()
+    )
 
 
 def _is_recent(act: Actor, at: datetime | None) -> bool:
@@ -84,7 +105,7 @@ def find_unexpired_request_id(session: Session, act: Actor, token: str) -> str |
     if link is None or _is_recent(act, link.sent_at):
         return link.request_id if link else None
     row = session.get_one(SignatureRequest, link.request_id)
-    return row.id if _is_recent(act, _get_deadline(get_request_stage(session, row), row)) else None
+    return row.id if _has_recent_deadline(session, act, row, get_request_stage(session, row)) else None
 
 
 def get_request(session: Session, act: Actor, request_id: str | None, *, lock: bool) -> SignatureRequest:
@@ -95,7 +116,7 @@ def get_request(session: Session, act: Actor, request_id: str | None, *, lock: b
 def load_request(
     session: Session, act: Actor, request_id: str | None, *, lock: bool
 ) -> tuple[SignatureRequest, Stage]:
-    """Like `get_request`, but also return the stage that the request opens."""
+    """Like `get_request`, but also return the stage of the request's own letter."""
     row = None
     if request_id is not None:
         row = session.get(SignatureRequest, request_id, with_for_update=lock or None, populate_existing=True)
@@ -112,7 +133,16 @@ def load_request(
 def list_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], stage: Stage) -> set[str]:
     """Return the ids of the requests for which an emailed code would bypass a stronger way of signing in."""
     all_must_sign_in = stage.assurance is Assurance.strict or needs_second_factor(session, stage)
-    return {row.id for row in rows if all_must_sign_in or _has_stronger_sign_in(session, row)}
+    merged = (
+        map_merged_ids(session)
+        if len(rows) != 1
+        else {rows[0].member_id: get_company_id(session, rows[0].member_id)}
+    )
+    return {
+        row.id
+        for row in rows
+        if all_must_sign_in or _has_stronger_sign_in(session, row, merged.get(row.member_id, row.member_id))
+    }
 
 
 def needs_second_factor(session: Session, stage: Stage) -> bool:
@@ -120,8 +150,8 @@ def needs_second_factor(session: Session, stage: Stage) -> bool:
     return members.get_association(session).second_factor_for_all and not stage.for_supporter
 
 
-def _has_stronger_sign_in(session: Session, row: SignatureRequest) -> bool:
-    if identity.is_covered_by_sso(session, member_id=row.member_id, email=row.email):
+def _has_stronger_sign_in(session: Session, row: SignatureRequest, company_id: str) -> bool:
+    if identity.is_covered_by_sso(session, member_id=company_id, email=row.email):
         return True
     person = identity.find_person(session, row.email)
     return person is not None and (
@@ -131,16 +161,22 @@ def _has_stronger_sign_in(session: Session, row: SignatureRequest) -> bool:
     )
 
 
-def open_link(session: Session, act: Actor, *, token: str) -> LinkView:
-    """Return what a link shows. Needs no permission and changes nothing. Raises `NotFound`."""
-    row, stage = load_request(session, act, find_unexpired_request_id(session, act, token), lock=False)
+def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None = None) -> LinkView:
+    """Return what a link shows: the case's letter *letter_id*, or else the one that is open now.
+
+    Needs no permission and changes nothing. Raises `NotFound`.
+    """
+    linked = get_request(session, act, find_unexpired_request_id(session, act, token), lock=False)
+    stage = case.choose_stage(session, act.at, linked, letter_id)
+    row = case.get_letter_request(session, linked, stage.letter_id)
+    member_id = stage.entry_id or row.member_id
     must_sign_in = bool(list_needing_sign_in(session, [row], stage))
-    can_enrol = signers.is_opened_by(session, act, row.invitation_id, token)
+    can_enrol = signers.is_opened_by(session, act, linked.invitation_id, token)
     return LinkView(
-        id=row.id,
+        id=linked.id,
         round=stage.round,
-        member_id=row.member_id,
-        member_names=get_stage_names(session, stage, row.member_id),
+        member_id=member_id,
+        member_names=get_stage_names(session, stage, member_id),
         name=row.name,
         masked_email=mask_email(row.email),
         language=row.language,

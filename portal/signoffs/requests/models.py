@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
+from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
@@ -13,6 +14,8 @@ from portal.signoffs.models import Round
 
 class SignatureRequest(Base):
     """A request to one person to act for a member on one letter, or only to provide its works list.
+
+    A signer's requests in a case open all its letters, and end together. Select them with `IS_CURRENT`.
 
     It lasts through every stage of the letter. ``round_id``, ``message`` and ``sent_*`` describe the last
     time that it was sent. Version 0.2 wrote one row per round and no ``letter_id``, so select with
@@ -86,6 +89,72 @@ def is_for_round(round_id: str) -> sa.ColumnElement[bool]:
     """Return the condition that a request belongs to the round's letter."""
     letter_id = sa.select(Round.letter_id).where(Round.id == round_id).correlate(None)
     return is_for_letter(letter_id.scalar_subquery())
+
+
+_LETTER: Final = sa.table("letter", sa.column("id", Id), sa.column("campaign_id", Id))
+_MERGED: Final = sa.table("member_merged", sa.column("member_id"), sa.column("into_id"), sa.column("at"))
+
+
+def select_case_letters(campaign_id: str) -> sa.Select[str]:
+    """Select the ids of the campaign's letters."""
+    return sa.select(_LETTER.c.id).where(_LETTER.c.campaign_id == campaign_id).correlate(None)
+
+
+def is_for_case(campaign_id: str) -> sa.ColumnElement[bool]:
+    """Return the condition that a request belongs to a letter of the campaign."""
+    letter_ids = select_case_letters(campaign_id)
+    rounds = sa.select(Round.id).where(Round.letter_id.in_(letter_ids)).correlate(None)
+    return sa.or_(SignatureRequest.letter_id.in_(letter_ids), SignatureRequest.round_id.in_(rounds))
+
+
+def _select_letter(request: sa.FromClause) -> sa.ColumnElement[str]:
+    rounds = Round.__table__.alias()
+    query = sa.select(rounds.c.letter_id).where(rounds.c.id == request.c.round_id).correlate_except(rounds)
+    return sa.func.coalesce(request.c.letter_id, query.scalar_subquery())
+
+
+def _select_case(request: sa.FromClause) -> sa.ScalarSelect[str]:
+    query = sa.select(_LETTER.c.campaign_id).where(_LETTER.c.id == _select_letter(request))
+    return query.correlate_except(_LETTER).scalar_subquery()
+
+
+def _is_replaced() -> sa.ColumnElement[bool]:
+    """Return the condition that someone else was later made the company's signer in the request's case.
+
+    Versions before 0.4 revoked only one letter's requests. ``signer`` is the request itself or, for a
+    colleague who provides the works list, that of the letter's signer at the time.
+    """
+    row = SignatureRequest.__table__
+    signer, later = row.alias("asked_signer"), row.alias("later_signer")
+    is_delegated = sa.and_(
+        row.c.for_works,
+        signer.c.id < row.c.id,
+        signer.c.revoked_at.is_(None),
+        _select_letter(signer) == _select_letter(row),
+    )
+    merge = sa.select(_MERGED).where(_MERGED.c.member_id == row.c.member_id).correlate_except(_MERGED)
+    merged_into = merge.with_only_columns(_MERGED.c.into_id).scalar_subquery()
+    merged_at = merge.with_only_columns(_MERGED.c.at).scalar_subquery()
+    name, later_name = (
+        sa.func.replace(sa.func.replace(request.c.name, "\u3000", ""), " ", "") for request in (signer, later)
+    )
+    query = sa.select(later.c.id).where(
+        signer.c.member_id == row.c.member_id,
+        ~signer.c.for_works,
+        sa.or_(signer.c.id == row.c.id, is_delegated),
+        later.c.member_id.in_([row.c.member_id, merged_into]),
+        later.c.id > row.c.id,
+        ~later.c.for_works,
+        sa.or_(later.c.email_key != signer.c.email_key, later_name != name),
+        sa.or_(later.c.revoked_at.is_(None), later.c.revoked_at > row.c.sent_at),
+        sa.or_(later.c.member_id == row.c.member_id, later.c.sent_at > merged_at),
+        _select_case(later) == _select_case(row),
+    )
+    return query.correlate_except(signer, later).exists()
+
+
+IS_CURRENT: Final = SignatureRequest.revoked_at.is_(None) & ~_is_replaced()
+"""The condition that a request has not been revoked, and that its signer has not been replaced."""
 
 
 class SignatureLink(Base):

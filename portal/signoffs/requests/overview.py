@@ -25,7 +25,7 @@ from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.dto import SignatureRequestView
 from portal.signoffs.requests.links import select_message_key
-from portal.signoffs.requests.models import SignatureLink, SignatureRequest, is_for_letter
+from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_for_letter
 from portal.signoffs.requests.service import list_letter_requests
 from portal.signoffs.requests.stage import Stage, get_stage
 from portal.signoffs.rounds.queries import get_round_row
@@ -108,7 +108,7 @@ def select_locked_or_addressed(letter_id: str, addresses: sa.Select[str]) -> sa.
 
 
 def _is_current_signer(letter_id: str) -> sa.ColumnElement[bool]:
-    return is_for_letter(letter_id) & SignatureRequest.revoked_at.is_(None) & ~SignatureRequest.for_works
+    return is_for_letter(letter_id) & IS_CURRENT & ~SignatureRequest.for_works
 
 
 def get_late_additions(session: Session, round_id: str) -> Mapping[str, datetime | None]:

@@ -14,7 +14,7 @@ from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry
-from portal.signoffs.requests.models import SignatureRequest, is_for_letter, is_for_round
+from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, is_for_round
 
 
 class RequestedSigner(members.Recipient):
@@ -69,13 +69,13 @@ def list_letter_signers(
 
 
 def _select_current(for_works: bool) -> sa.Select[Any]:
-    """Select the requests that have not been revoked, newest first, except those to disabled accounts."""
+    """Select the current requests, newest first, except those to disabled accounts."""
     person = identity.people_subquery("signer")
     disabled = sa.select(sa.func.lower(person.c.email)).where(person.c.disabled)
     return (
         sa.select(SignatureRequest.__table__)
         .where(SignatureRequest.for_works if for_works else ~SignatureRequest.for_works)
-        .where(SignatureRequest.revoked_at.is_(None), SignatureRequest.email_key.not_in(disabled))
+        .where(IS_CURRENT, SignatureRequest.email_key.not_in(disabled))
         .order_by(SignatureRequest.id.desc())
     )
 

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.audit import log
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
@@ -24,13 +25,19 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.invitations import signers
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry, Round, is_supporter_id
-from portal.signoffs.requests import accounts, dispatch, links
+from portal.signoffs.requests import accounts, case, dispatch, links
 from portal.signoffs.requests.codes import MAX_WRONG_CODES, send_code
 from portal.signoffs.requests.dispatch import MAX_MESSAGE, Mailing
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.grants import declare_authority, lock_granted_request
 from portal.signoffs.requests.links import open_link
-from portal.signoffs.requests.models import SignatureRequest, is_for_letter, is_for_round
+from portal.signoffs.requests.models import (
+    IS_CURRENT,
+    SignatureRequest,
+    is_for_case,
+    is_for_letter,
+    is_for_round,
+)
 from portal.signoffs.requests.stage import (
     Stage,
     build_draft_stage,
@@ -46,6 +53,7 @@ __all__ = [
     "LinkView",
     "SignatureRequestView",
     "declare_authority",
+    "get_granted_request",
     "get_latest_signers",
     "get_renewal",
     "list_letter_requests",
@@ -63,7 +71,6 @@ __all__ = [
     "send_code",
 ]
 
-_IS_CURRENT: Final = SignatureRequest.revoked_at.is_(None)
 _IS_FOR_MEMBER: Final = ~is_supporter_id(SignatureRequest.member_id)
 
 
@@ -81,7 +88,7 @@ def request_signature(
     about: str | None = None,
     letter_id: str | None = None,
 ) -> SignatureRequestView:
-    """Make a person the member's signer for a letter, and end the links and sessions of the earlier one.
+    """Make a person the member's signer in a letter's case, and end the earlier one's links and sessions.
 
     Name the letter by *letter_id* or by any of its rounds. Staff may do this at every stage, and the member's
     current signer while the stage is open. At Strict assurance, a person who is not yet a signatory is also
@@ -111,6 +118,7 @@ def request_signatures(
     else replaces the member's signer, as in `request_signature`.
     """
     require_permission(act, Permission.round_remind)
+    _lock_campaign(session, round_id, None)
     # The exclusive lock on the round replaces a lock on each roll entry.
     stage = build_round_stage(build_round_view(session, db.lock_row(session, Round, round_id)))
     _require_open(stage, act)
@@ -134,6 +142,7 @@ def request_comments(
     A person who has already received the same request is not emailed again.
     """
     require_permission(act, Permission.round_remind)
+    _lock_campaign(session, None, letter_id)
     stage = build_draft_stage(session, drafting.lock_letter(session, letter_id))
     if not stage.takes_comments:
         raise Conflict(msg("This letter has already been sent for signature."))
@@ -165,13 +174,15 @@ def request_works(
 def resend_request(
     session: Session, act: Actor, *, round_id: str | None = None, member_id: str, letter_id: str | None = None
 ) -> SignatureRequestView:
-    """Send the member's signer a new link, at any stage. The old links, codes and code sessions stop working.
+    """Send the member's signer a new link, and end the old links, codes, sessions and delegations in the case.
 
     This also unlocks the request, and invites a signer who now needs an account.
     """
+    require_permission(act, Permission.round_remind)
+    _lock_campaign(session, round_id, letter_id)
     old, stage = _lock_current(session, act, round_id, letter_id, member_id)
-    row = dispatch.reissue_request(session, act, old, stage)
-    dispatch.email_requests(session, act, [row], stage, dispatch.choose_purpose(session, act, row, stage))
+    row = dispatch.reissue_request(session, act, old, stage, with_delegations=True)
+    dispatch.email_link(session, act, row)
     return _to_views(session, [row])[member_id]
 
 
@@ -186,22 +197,24 @@ def remind_request(session: Session, act: Actor, *, round_id: str, member_id: st
 
 
 def revoke_request(session: Session, act: Actor, *, round_id: str, member_id: str) -> None:
-    """Revoke the member's requests for the round's letter, including one for its works list. Idempotent."""
+    """Revoke the member's requests in the round's case, including one for its works list. Idempotent."""
     require_permission(act, Permission.round_remind)
+    _lock_campaign(session, round_id, None)
     stage = _lock_stage(session, round_id, None, member_id)
-    for row in dispatch.lock_current(session, stage.letter_id, [member_id]):
+    for row in dispatch.lock_case(session, act, stage.campaign_id, [member_id])[member_id]:
         dispatch.revoke(session, act, row)
 
 
 def revoke_signer_requests(session: Session, act: Actor, *, letter_id: str, signoff: SignoffView) -> None:
-    """Revoke the letter's requests to a sign-off's signer, and those that the signer passed on.
+    """Revoke the case's requests to a sign-off's signer, and those that the signer passed on.
 
     Package-internal; the caller must check permissions and hold the round's lock.
     """
     evidence = signoff.act["evidence"]
     person_id, request = evidence["person"]["id"], evidence.get("signature_request")
     email = request["sent_to"] if request else identity.get_people(session, [person_id])[person_id].email
-    for row in dispatch.lock_current(session, letter_id, [signoff.member_id]):
+    campaign_id = drafting.load_letter(session, letter_id).campaign_id
+    for row in dispatch.lock_case(session, act, campaign_id, [signoff.member_id])[signoff.member_id]:
         is_passed_on = not row.sent_by_staff and (row.sent_by == person_id or row.sent_at > signoff.at)
         if is_passed_on or row.email_key == address_key(email):
             dispatch.revoke(session, act, row)
@@ -215,7 +228,7 @@ def list_revoked_signers(session: Session, round_id: str) -> frozenset[str]:
         current.email_key == SignatureRequest.email_key,
         current.revoked_at.is_(None),
     )
-    query = sa.select(SignatureRequest.id).where(is_for_round(round_id), ~_IS_CURRENT)
+    query = sa.select(SignatureRequest.id).where(is_for_round(round_id), ~IS_CURRENT)
     return frozenset(session.scalars(query.where(~is_resent)))
 
 
@@ -239,8 +252,16 @@ def list_letter_requests(
     return _to_views(session, session.scalars(query))
 
 
+def get_granted_request(session: Session, act: Actor) -> SignatureRequestView:
+    """Return the request through which the actor has its role in the current letter."""
+    assert act.grant is not None
+    linked = session.get_one(SignatureRequest, act.grant.request_id)
+    row = case.get_letter_request(session, linked, act.grant.letter_id)
+    return _to_views(session, [row])[row.member_id]
+
+
 def _select_current(for_works: bool) -> sa.Select[SignatureRequest]:
-    query = sa.select(SignatureRequest).where(SignatureRequest.for_works == for_works, _IS_CURRENT)
+    query = sa.select(SignatureRequest).where(SignatureRequest.for_works == for_works, IS_CURRENT)
     return query.order_by(SignatureRequest.sent_at, SignatureRequest.id)
 
 
@@ -261,8 +282,7 @@ def get_latest_signers(
     require_permission(act, Permission.member_read)
     query = _select_current(for_works=False).where(_IS_FOR_MEMBER)
     if campaign_id is not None:
-        letters = drafting.list_letters(session, act, campaign_id=campaign_id)
-        query = query.where(sa.or_(sa.false(), *(is_for_letter(letter.id) for letter in letters)))
+        query = query.where(is_for_case(campaigns.get_campaign(session, act, campaign_id).id))
     return _to_views(session, session.scalars(query))
 
 
@@ -272,6 +292,12 @@ def needs_step_up(session: Session, campaign_id: str) -> bool:
 
 
 # --- Helpers ---
+
+
+def _lock_campaign(session: Session, round_id: str | None, letter_id: str | None) -> None:
+    """Serialize changes of signer across the case's letters. This lock comes before those of a stage."""
+    letter_id = get_round_row(session, round_id).letter_id if round_id else letter_id
+    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id or "").campaign_id)
 
 
 def _lock_stage(session: Session, round_id: str | None, letter_id: str | None, member_id: str) -> Stage:
@@ -289,6 +315,7 @@ def _lock_member(
     """Require staff, or the member's current signer and an open stage."""
     permission = Permission.round_remind if act.is_staff else Permission.signoff_place
     require_permission(act, permission, member_id=member_id, to_look=True)
+    _lock_campaign(session, round_id, letter_id)
     stage = _lock_stage(session, round_id, letter_id, member_id)
     if act.is_staff:
         return stage
@@ -374,17 +401,18 @@ def renew_link(session: Session, act: Actor, *, token: str) -> None:
     rate_limits.count_attempt(session, act, limits=limits)
     if row.sent_by_staff:
         accounts.invite_if_stranded(session, system_actor(act.at, act.language), row, stage)
-    dispatch.email_requests(session, act, [row], stage, dispatch.choose_purpose(session, act, row, stage))
+    dispatch.email_link(session, act, row)
     log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})
 
 
 def _get_current_request(session: Session, token: str) -> SignatureRequest:
-    """Return the current request of the person that the token was sent to, in the same role and letter."""
+    """Return the current request of the person that the token was sent to, in the same role and case."""
     request_id = links.find_request_id(session, token)
     old = session.get(SignatureRequest, request_id) if request_id else None
-    if old is not None and signers.is_current_member(session, old.member_id):
-        current = session.scalars(dispatch.select_current(get_letter_id(session, old), [old.member_id]))
+    if old is not None and not links.has_left(session, old.member_id):
+        letter = drafting.load_letter(session, get_letter_id(session, old))
+        current = session.scalars(dispatch.select_in_case(session, letter.campaign_id, old.member_id))
         for row in reversed(current.all()):
             if row.for_works == old.for_works and dispatch.is_same_person(row, old):
-                return row
+                return case.get_letter_request(session, row, letter.id)
     raise NotFound

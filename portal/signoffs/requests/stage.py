@@ -16,6 +16,7 @@ from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
+from portal.members.member_merge import get_company_id
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Round
@@ -43,6 +44,8 @@ class Stage:
     takes_comments: bool = False
     """For a draft: False once it has been discarded, or put to a vote without this company."""
     for_supporter: bool = False
+    entry_id: str | None = None
+    """The member record that was asked, if known. After a merge, a company has several."""
 
     @property
     def round_id(self) -> str | None:
@@ -66,7 +69,7 @@ def get_letter_id(session: Session, row: SignatureRequest) -> str:
 
 
 def get_request_stage(session: Session, row: SignatureRequest) -> Stage:
-    """Return the stage that the request's links open."""
+    """Return the stage of the request's own letter."""
     return get_stage(session, get_letter_id(session, row), row.member_id)
 
 
@@ -85,6 +88,8 @@ def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
         if view.leads_to_letter:
             return build_round_stage(view)
     letter = drafting.load_letter(session, letter_id)
+    if get_company_id(session, member_id) != member_id:  # Its participation moved in the merge.
+        return build_round_stage(view) if view else build_draft_stage(session, letter)
     participant = campaigns.get_participant(session, letter.campaign_id, member_id)
     if view is not None and (
         participant.state == "left" or letter.abandoned_at or not _is_circulated(session, view, member_id)

@@ -17,14 +17,15 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import read_confirmations
+from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import service as members
-from portal.members.invitations.signers import is_current_member
 from portal.signoffs import emails, tally, vote_groups
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.dto import ReminderView, RoundView
@@ -32,7 +33,7 @@ from portal.signoffs.models import Reminder, ReminderStage, RollEntry, Round, Ro
 from portal.signoffs.requests import accounts, dispatch
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
-from portal.signoffs.requests.links import Purpose
+from portal.signoffs.requests.links import Purpose, has_left
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import Stage, lock_stage
 from portal.signoffs.rounds.extension import get_deadline_extensions
@@ -376,6 +377,7 @@ def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -
     without a personal link can only be reminded. Raises `Conflict`, with the reason, if nothing can be sent.
     """
     require_permission(act, Permission.round_remind)
+    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
     stage = lock_stage(session, letter_id, member_id)
     row = _lock_signer(session, stage, member_id)
     was_locked = row is not None and row.wrong_codes >= MAX_WRONG_CODES
@@ -396,7 +398,7 @@ def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -
 
 def _lock_signer(session: Session, stage: Stage, member_id: str) -> SignatureRequest | None:
     """Return the signer's request, if any. Raises `Conflict` if a link would not work."""
-    if not is_current_member(session, member_id):
+    if has_left(session, member_id):
         raise Conflict(msg("Nothing was sent, because this company has left the association."))
     current = dispatch.lock_current(session, stage.letter_id, [member_id])
     row = next((row for row in reversed(current) if not row.for_works), None)

@@ -18,7 +18,9 @@ from portal.signoffs.answers import participation
 from portal.signoffs.answers.participation import DraftPage
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.forms.links import DraftForm, LinkTask
+from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.service import LinkView
+from portal.signoffs.requests.stage import Stage
 from portal.signoffs.views import link_auth
 from portal.signoffs.views.answers import choose_text_language
 from portal.signoffs.views.base import bp
@@ -49,6 +51,19 @@ def letter(letter_id: str) -> ResponseReturnValue:
     if stage.round is None:
         return redirect(url_for("drafting.letter", letter_id=letter_id), 303)
     return redirect(url_for("signoffs.sign", round_id=stage.round.id), 303)
+
+
+@bp.app_template_global("other_letters_of")
+def _list_other_letters(letter_id: str) -> list[tuple[Stage, bool]]:
+    """Return the other letters of the case that a requested signer can act on, and whether each is open."""
+    act = current_actor()
+    if act.grant is None or act.grant.for_works:
+        return []
+    return [
+        (stage, stage.is_open(act.at))
+        for stage in db.fetch(get_case_stages, act.grant.campaign_id, act.member_id or "").values()
+        if stage.letter_id != letter_id and (stage.round or stage.takes_comments)
+    ]
 
 
 def is_draft_link(opened: LinkView) -> bool:
@@ -131,6 +146,7 @@ def _render(
     form.set_passage_choices(
         page.revision.id, page.revision.document, choose_text_language(page.revision.document)
     )
+    form.letter.data = page.stage.letter_id
     form.part.data = form.part.data or request.args.get("part", "")
     html = render_template(
         "signoffs/draft.html",

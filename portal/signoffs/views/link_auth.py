@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
 from flask import g, render_template, request, url_for
@@ -33,7 +34,16 @@ _COOKIE_KEY: Final = "signature_request"
 
 def load_link(token: str) -> LinkView:
     """Return what the link shows. Raises `NotFound`; invalid tokens count against a rate limit."""
-    return resolve_link_token(current_actor(), links.open_link, token)
+    open_link = partial(links.open_link, letter_id=db.fetch(_find_shown_letter))
+    return resolve_link_token(current_actor(), open_link, token)
+
+
+def _find_shown_letter(session: Session) -> str | None:
+    """Return the id of the letter that the URL names or, under a link, that the submitted page showed."""
+    arguments = request.view_args or {}
+    if "token" in arguments:
+        return request.form.get("letter") or None
+    return scope.find_member_and_letter(session, arguments)[1]
 
 
 def is_holder(link: LinkView) -> bool:
@@ -121,7 +131,9 @@ def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) 
         request_id = links.find_request_id(session, arguments.get("token", ""))
     if request_id is None:
         return None
-    role = grants.find_granted_role(session, act, request_id=request_id, user=user)
+    role = grants.find_granted_role(
+        session, act, request_id=request_id, user=user, letter_id=_find_shown_letter(session)
+    )
     if role is not None and scope.is_in_scope(session, role.grant, endpoint, arguments):
         if code_request_id is None and cookie.get(_COOKIE_KEY) != request_id:
             cookie[_COOKIE_KEY] = request_id
@@ -156,5 +168,6 @@ def enter_code(opened: LinkView, token: str, form: CodeForm) -> ResponseReturnVa
 def _render_code_page(
     link: LinkView, token: str, form: CodeForm, problems: tuple[FieldError, ...], *, resent: bool = False
 ) -> ResponseReturnValue:
+    form.letter.data = link.letter_id
     page = render_template(form.template, link=link, token=token, form=form, problems=problems, resent=resent)
     return page, 422 if problems else 200

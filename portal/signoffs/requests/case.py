@@ -1,0 +1,78 @@
+"""The letters of a case that a company's signer can open, and the one that a link leads to."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from datetime import datetime
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.members.member_merge import list_company_ids
+from portal.signoffs.models import RollEntry, Round
+from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, select_case_letters
+from portal.signoffs.requests.stage import Stage, get_letter_id, get_request_stage, get_stage
+
+
+@db.cached_query
+def get_case_stages(session: Session, campaign_id: str, member_id: str) -> Mapping[str, Stage]:
+    """Return the stage of each letter that the company was asked about, by letter id, newest first.
+
+    The company includes the records that were merged with the member. The caller must check access.
+    """
+    member_ids = list_company_ids(session, member_id)
+    rows = sorted(
+        _query_letters(session, campaign_id, member_ids),
+        key=lambda row: (row.number, row.member_id == member_ids[0]),
+    )
+    entry_ids = {row.letter_id: row.member_id for row in rows}
+    return {
+        letter_id: replace(get_stage(session, letter_id, entry_id), entry_id=entry_id)
+        for letter_id, entry_id in sorted(entry_ids.items(), reverse=True)
+    }
+
+
+@db.prepared_query
+def _query_letters(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
+    letter_ids, request = select_case_letters(campaign_id), SignatureRequest
+    rolls = sa.select(Round.letter_id, RollEntry.member_id, Round.number).join_from(Round, RollEntry)
+    drafts = sa.select(request.letter_id, request.member_id, sa.literal_column("0"))
+    return sa.union_all(
+        rolls.where(Round.letter_id.in_(letter_ids), RollEntry.member_id.in_(member_ids)),
+        drafts.where(request.letter_id.in_(letter_ids), request.member_id.in_(member_ids)),
+    )
+
+
+def choose_stage(
+    session: Session, at: datetime, row: SignatureRequest, letter_id: str | None = None
+) -> Stage:
+    """Return the stage of *letter_id* if the request opens it, and otherwise the one that its links lead to.
+
+    That is its own letter while that is open, else the newest open one at the same assurance level, else its
+    own again. A colleague who provides the works list has only the one letter.
+    """
+    own = get_request_stage(session, row)
+    if row.for_works or (own.is_open(at) and letter_id in {None, own.letter_id}):
+        return own
+    stages = get_case_stages(session, own.campaign_id, row.member_id)
+    if letter_id is not None and letter_id in stages:
+        return stages[letter_id]
+    own = stages[own.letter_id]
+    candidates = (stage for stage in (own, *stages.values()) if stage.assurance is own.assurance)
+    return next((stage for stage in candidates if stage.is_open(at)), own)
+
+
+def get_letter_request(session: Session, row: SignatureRequest, letter_id: str) -> SignatureRequest:
+    """Return the same signer's request for another letter of the case, or *row* if there is none."""
+    if letter_id == get_letter_id(session, row):
+        return row
+    query = sa.select(SignatureRequest).where(
+        is_for_letter(letter_id),
+        SignatureRequest.member_id.in_(list_company_ids(session, row.member_id)),
+        SignatureRequest.email_key == row.email_key,
+        SignatureRequest.for_works == row.for_works,
+        IS_CURRENT,
+    )
+    return session.scalar(query.order_by(SignatureRequest.id.desc()).limit(1)) or row
