@@ -8,7 +8,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.letters.dto import EditionView
-from portal.letters.models import Issue
+from portal.letters.models import Issue, IssueState
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register.emails import build_letter_context, iter_recipients
 from portal.letters.service import list_addressee_edition_readers
@@ -42,6 +42,7 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
                 context={
                     **build_letter_context(issue, recipient),
                     "edition": edition,
+                    "is_published": issue.state is IssueState.published,
                     "has_signed": member_id in signatory_ids,
                     "signature_request_id": recipient.id if by_link else None,
                 },

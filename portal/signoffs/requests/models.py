@@ -29,7 +29,7 @@ class SignatureRequest(Base):
         Id, sa.ForeignKey("letter.id"), comment="null if only the round names the letter"
     )
     round_id: Mapped[str | None] = mapped_column(Id, comment="null while comments are requested")
-    member_id: Mapped[str] = mapped_column(Id)
+    member_id: Mapped[str] = mapped_column(Id, index=True)
     for_works: Mapped[bool] = mapped_column(comment="true: may provide the works list, but not sign")
     name: Mapped[str] = mapped_column(sa.String(200))
     email: Mapped[str] = mapped_column(sa.String(320))

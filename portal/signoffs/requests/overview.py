@@ -26,7 +26,7 @@ from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.dto import SignatureRequestView
 from portal.signoffs.requests.links import select_message_key
 from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_for_letter
-from portal.signoffs.requests.service import list_letter_requests
+from portal.signoffs.requests.service import find_signer, list_letter_requests
 from portal.signoffs.requests.stage import Stage, get_stage
 from portal.signoffs.rounds.queries import get_round_row
 
@@ -55,7 +55,7 @@ def get_signer(
     return SignerView(
         stage,
         members.load_member(session, member_id).names,
-        list_letter_requests(session, act, letter_id=stage.letter_id).get(member_id),
+        find_signer(session, stage, member_id),
         stage.assurance is Assurance.strict or has_two_person_rule(session),
     )
 

@@ -174,7 +174,7 @@ def request_works(
 def resend_request(
     session: Session, act: Actor, *, round_id: str | None = None, member_id: str, letter_id: str | None = None
 ) -> SignatureRequestView:
-    """Send the member's signer a new link, and end the old links, codes, sessions and delegations in the case.
+    """Send the signer a new link, and end the old links, codes, sessions and delegations in the case.
 
     This also unlocks the request, and invites a signer who now needs an account.
     """
@@ -250,6 +250,12 @@ def list_letter_requests(
     query = _select_current(for_works).where(is_for_letter(letter_id))
     query = query.where(_IS_FOR_MEMBER if act.is_staff else SignatureRequest.member_id == act.member_id)
     return _to_views(session, session.scalars(query))
+
+
+def find_signer(session: Session, stage: Stage, member_id: str) -> SignatureRequestView | None:
+    """Return a member's or supporter's request to sign the stage's letter. The caller checks permissions."""
+    query = dispatch.select_current(stage.letter_id, [member_id]).where(~SignatureRequest.for_works)
+    return _to_views(session, session.scalars(query)).get(member_id)
 
 
 def get_granted_request(session: Session, act: Actor) -> SignatureRequestView:

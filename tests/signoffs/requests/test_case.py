@@ -1,0 +1,196 @@
+"""A company has one signer in a case, whose links open all of its letters."""
+
+from datetime import UTC, datetime, timedelta
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.errors import NotFound
+from portal.dashboard import member_merge
+from portal.drafting import follow_ups
+from portal.drafting import service as drafting
+from portal.letters import supplements
+from portal.members.invitations.signers import Invitee
+from portal.sending import service as sending
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.recipients import list_letter_signers
+from tests.letters.register.test_signers_after_issue import SILENT, is_accessible, issue_letter
+from tests.signoffs.requests.helpers import (
+    EMAIL,
+    anonymous_actor,
+    client_with,
+    latest_token,
+    send_request,
+    start_code_session,
+)
+
+SUCCESSOR = "successor@company.example"
+
+
+@pytest.fixture
+def issued(app, make_scenario):
+    return issue_letter(app, make_scenario(at=datetime.now(UTC)))
+
+
+def open_supplement(issued):
+    issued.scenario.letter_id = issued.run(supplements.start_supplement)
+    issued.scenario.open("1", deadline=issued.scenario.staff.at + timedelta(days=3))
+
+
+def ask_late(issued, email=SILENT):
+    """Send a supplement to member 2, and return the token."""
+    open_supplement(issued)
+    scenario = issued.scenario
+    invitees = [Invitee(scenario.member_ids[2], "Kana Mori", email, "en", "")]
+    db.run(requests.request_signatures, scenario.staff, round_id=scenario.round.id, invitees=invitees)
+    return latest_token()
+
+
+def manage_original(issued, use_case, member=2, **arguments):
+    target = {"round_id": issued.issue.round_id, "member_id": issued.scenario.member_ids[member]}
+    db.run(use_case, issued.scenario.staff, **target, **arguments)
+    return latest_token()
+
+
+def change_signer(issued, member=2):
+    return manage_original(issued, requests.request_signature, member, name="Nao Oda", email=SUCCESSOR)
+
+
+def find_round(token):
+    """Return the id of the round that the link opens, or None if it is not valid."""
+    try:
+        return db.read(requests.open_link, anonymous_actor(), token=token).round_id
+    except NotFound:
+        return None
+
+
+def list_addresses(issued, letter_id):
+    signers = db.fetch(list_letter_signers, letter_id, [issued.scenario.member_ids[2]])
+    return [signer.email for signer in signers.values()]
+
+
+def execute(statement):
+    db.run(lambda session, _act: session.execute(statement).close(), anonymous_actor())
+
+
+def undo_on_letter(letter_id):
+    """Leave the letter's requests as version 0.3 did when the signer was changed elsewhere."""
+    on_letter = SignatureRequest.letter_id == letter_id
+    execute(sa.delete(SignatureRequest).where(on_letter, SignatureRequest.email == SUCCESSOR))
+    execute(sa.update(SignatureRequest).where(on_letter).values(revoked_at=None))
+
+
+def read_approval(issued, token):
+    """Return the fields with which the link's page approves the letter."""
+    (form,) = lxml.html.fromstring(issued.open_link(token)).find_class("signing")
+    return {**dict(form.form_values()), "title": "Counsel", "naming": "unnamed", "text": "y", "mandate": "y"}
+
+
+def post_with_code(issued, token, fields):
+    client = client_with(issued.app, start_code_session(token))
+    page = lxml.html.fromstring(issued.open_link(token, client))
+    own = {
+        name: page.xpath("//input[@name=$name]/@value", name=name)[0] for name in ("csrf_token", "submission")
+    }
+    return client.post(f"/sign/{token}", data=fields | own)
+
+
+@pytest.mark.both_databases
+def test_changing_signer_or_links_applies_to_every_letter(issued):
+    scenario, late = issued.scenario, ask_late(issued)
+    colleague = send_request(scenario, "works@company.example", 2, use_case=requests.request_works)
+    client, path = client_with(issued.app, start_code_session(late)), f"/rounds/{scenario.round.id}/sign"
+    assert is_accessible(client, path)
+
+    new = change_signer(issued)
+    assert not any(map(find_round, (issued.silent_token, late, colleague)))
+    assert not is_accessible(client, path)
+    assert find_round(new) == scenario.round.id
+    assert list_addresses(issued, scenario.letter_id) == [SUCCESSOR]
+
+    colleague = send_request(scenario, "works@company.example", 2, use_case=requests.request_works)
+    assert find_round(manage_original(issued, requests.resend_request)) == scenario.round.id
+    assert not any(map(find_round, (new, colleague)))
+    assert find_round(issued.token) == issued.issue.round_id
+
+
+@pytest.mark.both_databases
+def test_signer_replaced_by_sending_stays_replaced_in_data_of_0_3(issued):
+    original = issued.issue.letter_id
+    colleague = send_request(issued.scenario, "works@company.example", 1)
+    execute(
+        sa.update(SignatureRequest)
+        .where(SignatureRequest.email == "works@company.example")
+        .values(member_id=issued.scenario.member_ids[2], for_works=True)
+    )
+    assert find_round(colleague)
+    new = ask_late(issued, SUCCESSOR)
+    assert list_addresses(issued, original) == [SUCCESSOR]
+
+    undo_on_letter(original)
+    assert not any(map(find_round, (issued.silent_token, colleague)))
+    assert list_addresses(issued, original) == []
+    with pytest.raises(NotFound):
+        db.run(requests.renew_link, anonymous_actor(), token=issued.silent_token)
+    assert is_accessible(client_with(issued.app, start_code_session(new)), f"/drafts/{original}/current")
+
+
+def test_first_link_signs_the_open_supplement_but_not_from_another_letters_page(issued):
+    ask_late(issued)
+    fields = read_approval(issued, issued.silent_token)
+    assert fields["letter"] == issued.scenario.letter_id
+    old_tab = post_with_code(issued, issued.silent_token, {**fields, "letter": issued.issue.letter_id})
+    assert old_tab.status_code == 422
+    assert post_with_code(issued, issued.silent_token, fields).status_code == 303
+
+
+@pytest.mark.integration
+def test_follow_up_keeps_signers_and_the_way_to_the_first_letter(issued):
+    staff, original = issued.scenario.staff, issued.issue.letter_id
+    text = db.fetch(drafting.load_revision, issued.scenario.round.revision_id).document
+    letter = db.run(follow_ups.create_follow_up_letter, staff, letter_id=original, text=text)
+    signers = db.read(sending.list_signers, staff, letter_id=letter.id)
+    assert {signer.email for signer in signers} == {EMAIL, SILENT}
+    terms = {"rule": "1", "deadline": staff.at + timedelta(days=3)}
+    view = db.run(sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **terms)
+    assert find_round(issued.token) == view.id
+
+    client = client_with(issued.app, start_code_session(issued.token))
+    assert f"/drafts/{original}/current" in issued.open_link(issued.token, client)
+    assert f"/drafts/{original}/current" not in issued.open_link(issued.token)
+    withdraw(client, issued)
+    third = db.run(follow_ups.create_follow_up_letter, staff, letter_id=original, text=text)
+    assert [signer.email for signer in db.read(sending.list_signers, staff, letter_id=third.id)] == [SILENT]
+
+
+def withdraw(client, issued):
+    path = f"/rounds/{issued.issue.round_id}/withdraw"
+    assert path in client.get(f"/drafts/{issued.issue.letter_id}/current", follow_redirects=True).text
+    (form,) = lxml.html.fromstring(client.get(path).text).xpath("//main//form")
+    assert client.post(path, data=dict(form.form_values())).status_code == 303
+
+
+@pytest.mark.both_databases
+def test_link_of_a_merged_record_works_until_the_companys_signer_changes(issued):
+    staff, member_ids = issued.scenario.staff, issued.scenario.member_ids
+    ids = {"twin_id": member_ids[0], "kept_id": member_ids[2]}
+    shown = db.read(member_merge.preview_member_merge, staff, **ids).digest
+    db.run(member_merge.merge_members, staff, shown=shown, **ids)
+    assert find_round(issued.token) == find_round(issued.silent_token) == issued.issue.round_id
+    withdraw(client_with(issued.app, start_code_session(issued.token)), issued)
+
+    assert find_round(change_signer(issued, member=0)) == issued.issue.round_id
+    assert not any(map(find_round, (issued.token, issued.silent_token)))
+
+
+@pytest.mark.integration
+def test_company_on_a_supplements_roll_without_a_request_can_be_asked(issued):
+    open_supplement(issued)
+    scenario = issued.scenario
+    signers = [sending.Signer("Company 2, Inc.", "Kana Mori", SILENT, scenario.member_ids[2])]
+    terms = {"rule": "1", "deadline": scenario.round.deadline}
+    db.run(sending.send_for_signature, scenario.staff, letter_id=scenario.letter_id, signers=signers, **terms)
+    assert list_addresses(issued, scenario.letter_id) == [SILENT]
