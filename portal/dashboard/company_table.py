@@ -19,6 +19,7 @@ from portal.dashboard.progress import BoardRow, CampaignBoard, CampaignStatus, M
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import query_contributions
 from portal.drafting.follow_ups import list_supplement_ids
+from portal.letters.signer_summary import find_letter_withdrawal
 from portal.lib.company_names import get_exact_key
 from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.ordering import sort_ids_by_name
@@ -49,6 +50,8 @@ class CompanyRow:
     added_at: datetime | None
     submission: works.SubmissionView | None
     has_unsigned_list: bool
+    late_round: signoffs.RoundView | None = None
+    """The supplement's round that the row describes, if the company was asked after issue."""
 
 
 def get_table_status(
@@ -78,7 +81,10 @@ def load_rows(
         loaded = filters.select_board_page(spec, query, board, all_contacts), all_contacts
     page, contacts = loaded
     ids, round_ = tuple(line.member_id for line in page.rows), status.round
-    latest = tally.get_latest_answers(session, round_.id) if round_ else {}  # Status has loaded them already.
+    late_rounds = _get_late_rounds(session, status)
+    latest: dict[str, signoffs.SignoffView] = {}
+    for view in filter(None, (round_, *list_late_rounds(session, status))):
+        latest |= tally.get_latest_answers(session, view.id)
     answers = {line.member_id: latest[line.member_id] for line in page.rows if line.answered_at}
     added_at = overview.get_late_additions(session, round_.id) if round_ else {}
     campaign = status.campaign
@@ -97,6 +103,7 @@ def load_rows(
             added_at.get(member_id),
             submissions.get(member_id),
             member_id in unsigned,
+            late_rounds.get(member_id),
         )
         for member_id, line in zip(ids, page.rows, strict=True)
     )
@@ -108,11 +115,17 @@ def load_all_companies(
     """Return every company in name order, with its last contact.
 
     Before a round, this includes the signers that staff have listed but not yet asked. A supplement's table
-    omits the companies that signed the original letter, whose own table omits those first asked later.
+    omits the companies that signed the original letter, whose own table has the late answers too.
     """
     omitted = _get_omitted_ids(session, status)
     lines = [line for line in progress.load_board_rows(session, act, status) if line.member_id not in omitted]
     contacts = dict(get_last_contacts(session, act, _to_board(status, lines)))
+    for view in list_late_rounds(session, status):
+        late = replace(status, letter=drafting.load_letter(session, view.letter_id), round=view)
+        ids = tuple(line.member_id for line in get_roll(session, view.id) if line.member_id in contacts)
+        rows = progress.load_board_rows(session, act, late, ids)
+        contacts |= get_last_contacts(session, act, _to_board(late, rows))
+        lines = list({line.member_id: line for line in (*lines, *rows)}.values())
     if planned := _list_planned(session, status):
         _add_planned(lines, contacts, planned)
         lines = list(sort_members(lines, get_order_rule_for_language(act.language)))
@@ -124,9 +137,9 @@ def load_default_page(
 ) -> tuple[TablePage[BoardRow], Contacts] | None:
     """Return a page of `load_all_companies` in the order of `rank_by_attention`, without loading the rest.
 
-    Returns None if there are planned signers, who can only be merged into the whole table.
+    Returns None if there are planned or late signers, who can only be merged into the whole table.
     """
-    if _list_planned(session, status):
+    if _list_planned(session, status) or _get_late_rounds(session, status):
         return None
     ids, suspects = _order_by_answer(session, act, status)
     page, pages, offset = get_page_bounds(len(ids), page, size)
@@ -164,15 +177,38 @@ def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tu
 def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:
     if status.letter and status.letter.supplements:
         return set(status.letter.supplements.signed)
-    if not (status.issue and status.round):
+    rounds = _list_supplement_rounds(session, status)
+    if not (rounds and status.round):
         return set()
-    late_ids = {
-        line.member_id
-        for letter_id in list_supplement_ids(session, status.campaign.id, status.issue.reference)
-        for view in list_letter_rounds(session, letter_id)
+    late_ids = {line.member_id for view in rounds for line in get_roll(session, view.id)}
+    late_ids -= _get_late_rounds(session, status).keys()
+    return late_ids - {line.member_id for line in get_roll(session, status.round.id)}
+
+
+def _list_supplement_rounds(session: Session, status: CampaignStatus) -> list[signoffs.RoundView]:
+    if not (status.issue and status.round and status.round.frozen_at):
+        return []
+    letter_ids = list_supplement_ids(session, status.campaign.id, status.issue.reference)
+    rounds = (view for letter_id in letter_ids for view in list_letter_rounds(session, letter_id))
+    return sorted(rounds, key=lambda view: view.id)
+
+
+def list_late_rounds(session: Session, status: CampaignStatus) -> list[signoffs.RoundView]:
+    """Return the rounds that have added signatures to the issued letter or still can, oldest first."""
+    return [
+        view
+        for view in _list_supplement_rounds(session, status)
+        if view.leads_to_letter and not find_letter_withdrawal(session, view.letter_id, with_reason=False)
+    ]
+
+
+def _get_late_rounds(session: Session, status: CampaignStatus) -> dict[str, signoffs.RoundView]:
+    """Return the last of `list_late_rounds` that asked each member."""
+    return {
+        line.member_id: view
+        for view in list_late_rounds(session, status)
         for line in get_roll(session, view.id)
     }
-    return late_ids and late_ids - {line.member_id for line in get_roll(session, status.round.id)}
 
 
 def _to_board(status: CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:
@@ -189,11 +225,10 @@ def _add_planned(
     lines: list[BoardRow], contacts: dict[str, LastContact], planned: Sequence[planning.Signer]
 ) -> None:
     """Show each planned signer in its company's row if that has no signer, or else in a new row."""
-    addresses = {signer.email.lower() for contact in contacts.values() for signer in contact.signers}
     by_name = {get_exact_key(name): line.member_id for line in lines for name in line.names.values()}
     for number, entry in enumerate(planned):
         member_id = entry.member_id or by_name.get(get_exact_key(entry.company), f"planned-{number}")
-        if entry.email.lower() in addresses or (member_id in contacts and contacts[member_id].signers):
+        if member_id in contacts and contacts[member_id].signers:
             continue
         if member_id not in contacts:
             lines.append(_build_planned_row(member_id, entry.company))

@@ -156,8 +156,7 @@ def complete_addition(session: Session, act: Actor, row: Issue) -> None:
     # The seal must not depend on whether another round can open. Staff can ask the companies again.
     with suppress(Conflict):
         carry_over(session, system, view.id)
-    if lock_deferred(session, view.id):
-        schedule_carry_over(session, system, view.id)
+    schedule_carry_over(session, system, view.id)
     service.publish_additions(session, system, original)
 
 

@@ -34,7 +34,7 @@ from portal.signoffs.answers.entry import describe_printed
 from portal.signoffs.answers.service import NewSignoff, build_signoff_row, record_signoff, store_signoffs
 from portal.signoffs.consents import Consents, Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
-from portal.signoffs.models import IS_MEMBER, SUPPORTER_KIND, Decision, RollEntry, Round, Signoff
+from portal.signoffs.models import IS_MEMBER, SUPPORTER_KIND, Decision, RollEntry, Round, Signoff, is_deferred
 from portal.signoffs.preconditions import CLOSED_MESSAGE, SubmissionRef, require_open, validate_answer_content
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
 from portal.signoffs.requests import dispatch
@@ -126,7 +126,9 @@ def list_all_supporters(session: Session, act: Actor, *, round_id: str) -> list[
         .join_from(RollEntry, Signoff)
         .join(Round, Round.id == RollEntry.round_id)
     )
-    query = query.where(Round.letter_id == row.letter_id, Round.number <= row.number, ~IS_MEMBER)
+    query = query.where(
+        Round.letter_id == row.letter_id, Round.number <= row.number, ~IS_MEMBER, ~is_deferred(Signoff)
+    )
     history = session.execute(query.order_by(Signoff.member_id, Round.number, Signoff.sequence))
     latest = {line.member_id: (line, answer) for line, answer in history}
     signoffs = tally.to_signoff_views(session, (answer for _, answer in latest.values()))

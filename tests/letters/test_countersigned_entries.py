@@ -2,6 +2,7 @@
 
 from datetime import UTC, datetime, timedelta
 
+import lxml.html
 import pytest
 import sqlalchemy as sa
 
@@ -203,3 +204,37 @@ def test_signature_is_not_carried_into_a_stricter_round(busy):
     round_id = busy.open_supplement()
     assert db.fetch(tally.get_tally, round_id, busy.scenario.staff.at).unanswered == 1
     assert busy.read_manifest() == ""
+
+
+@pytest.mark.integration
+def test_status_has_one_row_for_each_company_and_one_total(busy):
+    staff = client_of(busy.app, busy.scenario.staff)
+
+    def read_status(round_id):
+        page = lxml.html.fromstring(staff.get(f"/rounds/{round_id}").text)
+        return [cell.text_content().split()[0] for cell in page.xpath("//td[@data-label='Answer']")], page
+
+    answers, page = read_status(busy.late.round_id)
+    summary = page.get_element_by_id("letter-contents").text_content()
+    assert sorted(answers) == ["Left", "Signed"]
+    assert "Tide Guild" in summary.partition("Left for the next supplement")[2]
+    assert "did not answer" not in summary
+    assert "have not signed" not in summary
+    busy.seal()
+    answers, page = read_status(busy.original.id)
+    assert answers == ["Signed"] * 3
+    assert page.text_content().count("Signed after issue") == 2
+    assert "2 signatories in all" in page.text_content()
+    assert "of 3 signed" not in page.text_content()
+
+
+@pytest.mark.integration
+def test_summary_names_supporters_that_have_not_signed_again(case):
+    scenario = case.scenario
+    scenario.support("Tide Guild")
+    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text.")
+    scenario.open("1", deadline=case.original.deadline)
+    scenario.carry(0)
+    page = client_of(case.app, scenario.officers[0]).get(f"/rounds/{scenario.round.id}").text
+    summary = lxml.html.fromstring(page).get_element_by_id("letter-contents").text_content()
+    assert "Tide Guild" in summary.partition("have not signed the current text")[2]

@@ -14,7 +14,7 @@ from portal.core.errors import FieldError
 from portal.core.permissions import Permission
 from portal.correspondence.views.base import get_association_date
 from portal.dashboard import filters, progress
-from portal.dashboard.company_table import CompanyRow, load_rows
+from portal.dashboard.company_table import CompanyRow, list_late_rounds, load_rows
 from portal.dashboard.progress import CampaignStatus
 from portal.dashboard.status_page import StatusPage, get_round_status_page, get_status_page
 from portal.dashboard.views.base import bp
@@ -75,6 +75,7 @@ def _render(
         sign_on=load_sign_on_section(act, round_) if round_ and shows_sign_on else None,
         action=action or (build_officer_action(act, round_) if round_ else None),
         headings=get_section_headings(act, round_.revision_id) if round_ and has_reservations else {},
+        has_additions=any(view.frozen_at for view in db.fetch(list_late_rounds, page.status)),
         problems=problems,
         is_polled=is_polling_request(),
     )

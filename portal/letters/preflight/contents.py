@@ -15,9 +15,11 @@ from portal.letters.record.editions import list_edition_works, list_editions
 from portal.letters.record.schema import Consent, EditionKind, ScheduledWork
 from portal.signoffs.dto import IssuanceSnapshot, RollLine
 from portal.signoffs.quorum.evaluation import Tally, VoteChoice
-from portal.signoffs.rounds.queries import get_round_row
+from portal.signoffs.rounds.deferral import get_deferrals
+from portal.signoffs.rounds.queries import get_roll_line, get_round_row
 from portal.signoffs.schedule.snapshots import count_disputed_works
 from portal.signoffs.sign_on.models import select_pending_count
+from portal.signoffs.supporters import Supporter
 from portal.works import service as works
 
 
@@ -60,14 +62,23 @@ class LetterContents:
     open_comments: int
     supporters: Visibility = Visibility(0, 0, 0)
     sign_on_requests: int = 0
+    awaited_supporters: tuple[RollLine, ...] = ()
+    """The supporters that signed an earlier text but not this one."""
+    deferred: tuple[RollLine, ...] = ()
+    """The members and supporters whose signatures are left for the next supplement."""
 
 
 def count_contents(
-    session: Session, frozen: IssuanceSnapshot, record: Mapping[str, Any], listed: Sequence[ScheduledWork]
+    session: Session,
+    frozen: IssuanceSnapshot,
+    record: Mapping[str, Any],
+    listed: Sequence[ScheduledWork],
+    awaited: Sequence[Supporter] = (),
 ) -> LetterContents:
     """Count the contents of the full *record* and works built from *frozen*. The caller checks access."""
     original = drafting.load_letter(session, frozen.letter_id).supplements
     original_id = get_round_row(session, original.round_id).letter_id if original else frozen.letter_id
+    deferred_ids = get_deferrals(session, frozen.round_id) if original else {}
     return LetterContents(
         signatories=_count_naming(record["signatories"]["named"]),
         tally=frozen.tally,
@@ -77,6 +88,8 @@ def count_contents(
         open_comments=session.scalar(select_open_count(frozen.letter_id)) or 0,
         supporters=_count_naming(record["signatories"].get("supporters", ())),
         sign_on_requests=session.scalar(select_pending_count(original_id)) or 0,
+        awaited_supporters=tuple(supporter.line for supporter in awaited),
+        deferred=tuple(get_roll_line(session, frozen.round_id, member_id) for member_id in deferred_ids),
     )
 
 

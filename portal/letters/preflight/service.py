@@ -45,6 +45,7 @@ from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.rounds import closing, frame, progress
 from portal.signoffs.rounds.preflight import PlannedLetter
 from portal.signoffs.rounds.roll import build_roll, parse_rule_for_roll
+from portal.signoffs.supporters import list_awaited_supporters
 
 
 @dataclass(frozen=True)
@@ -223,7 +224,8 @@ def review_round(session: Session, act: Actor, *, round_id: str, house: Installa
         *(() if "supplements" in frozen.frame else _check_typed_signatories(frozen.document)),
         *(_check_recovery(session, round_id) if house.log_key.series else ()),
     )
-    return RoundReview(findings, count_contents(session, frozen, checked.record, checked.works))
+    awaited = list_awaited_supporters(session, act, round_id=round_id)
+    return RoundReview(findings, count_contents(session, frozen, checked.record, checked.works, awaited))
 
 
 def check_round(session: Session, act: Actor, *, round_id: str, house: Installation) -> tuple[Finding, ...]:

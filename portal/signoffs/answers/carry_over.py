@@ -28,12 +28,11 @@ from portal.signoffs.rounds.roll import serialize_roll_line
 def lock_deferred(session: Session, round_id: str) -> list[SignoffView]:
     """Lock the round against withdrawals, and return the deferred signatures that are yet to be carried."""
     db.lock_row(session, Round, round_id)
-    latest = (
+    return [
         tally.list_signoff_history(session, round_id, member_id)[-1]
         for member_id, destination in get_deferrals(session, round_id).items()
         if destination is None
-    )
-    return [signoff for signoff in latest if signoff.approves]
+    ]
 
 
 def copy_signatures(

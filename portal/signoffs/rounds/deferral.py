@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 import sqlalchemy as sa
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.audit import log
@@ -19,7 +19,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import DeferredSignoff, Round, RoundState, Signoff
+from portal.signoffs.models import Decision, DeferredSignoff, Round, RoundState, Signoff
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.schedule import entries
 
@@ -48,8 +48,15 @@ def defer_newcomers(session: Session, act: Actor, round_id: str, manifest: str) 
 
 @db.cached_query
 def get_deferrals(session: Session, round_id: str) -> dict[str, str | None]:
-    """Return the round to which each deferred member's signature was carried, or None if it has not been."""
+    """Return the round to which each deferred member's signature was carried, or None if it has not been.
+
+    Signatures that were withdrawn while they waited are omitted.
+    """
+    answer = aliased(Signoff)
+    answers = sa.select(answer.decision).filter_by(round_id=round_id, member_id=DeferredSignoff.member_id)
+    latest = answers.order_by(answer.sequence.desc()).limit(1).scalar_subquery()
     query = sa.select(DeferredSignoff.member_id, Signoff.round_id).where(DeferredSignoff.round_id == round_id)
+    query = query.where(latest != Decision.withdraw)
     return dict(session.execute(query.outerjoin(Signoff, Signoff.id == DeferredSignoff.copy_id)).all())
 
 
