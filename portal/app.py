@@ -130,6 +130,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     mailer.configure_mailer(hooks.create_mailer(installation))
     hooks.install_preflight(installation)
     hooks.install_link_holders()
+    hooks.install_withheld_search()
     _init_request_handling(app)
     layout.init(app, settings)
     layout.NAVIGATION[:] = NAVIGATION

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns.member_emails import configure_link_holders
+from portal.campaigns.sharing import configure_withheld_search
 from portal.config import Settings
 from portal.core.actor import Actor, FactorKind, StepUpProof, get_code_request_id, system_actor
 from portal.core.assurance import Assurance
@@ -29,6 +30,7 @@ from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.letters.issuance.download_links import build_download_context
 from portal.letters.preflight import service as preflight
+from portal.letters.register.public_text import find_withheld
 from portal.members import service as members
 from portal.members.invitations.answers import SsoRegistryAdapter
 from portal.members.invitations.reminders import reissue_invitation_email
@@ -293,6 +295,11 @@ def install_preflight(house: Installation) -> None:
 def install_link_holders() -> None:
     """Make the emails about works and drafts reach the people who act through a personal link."""
     configure_link_holders(find_link_holders)
+
+
+def install_withheld_search() -> None:
+    """Make the lower layers search the text that staff share for withheld names and titles."""
+    configure_withheld_search(find_withheld)
 
 
 def create_mailer(house: Installation) -> mailer.Mailer:

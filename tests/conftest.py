@@ -19,6 +19,7 @@ from xdist.scheduler import LoadFileScheduling
 
 from portal import db
 from portal.campaigns.member_emails import configure_link_holders
+from portal.campaigns.sharing import configure_withheld_search
 from portal.config import ROOT
 from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
@@ -128,6 +129,7 @@ def reset_application_hooks() -> Iterator[None]:
     yield
     configure_preflight(None)
     configure_link_holders(None)
+    configure_withheld_search(None)
 
 
 @pytest.fixture(scope="session")

@@ -6,6 +6,7 @@ An inquiry and its exhibits are never visible to other members.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final
 
 import sqlalchemy as sa
@@ -13,6 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -23,6 +25,7 @@ from portal.correspondence import validators
 from portal.correspondence.dto import Attachment, InquiryView, build_inquiry_view
 from portal.correspondence.models import INQUIRY_TRANSITIONS, Inquiry, InquiryExhibit, InquiryState
 from portal.correspondence.visibility import require_participant
+from portal.letters.register.public_text import find_withheld
 from portal.members import service as members
 from portal.notifications import outbox
 
@@ -40,7 +43,7 @@ def list_campaign_inquiries(session: Session, act: Actor, campaign_id: str) -> t
     if not act.is_staff:
         query = query.where(Inquiry.member_id == act.member_id)
     return tuple(
-        build_inquiry_view(row) for row in session.scalars(query.order_by(Inquiry.raised_at, Inquiry.id))
+        _to_view(session, act, row) for row in session.scalars(query.order_by(Inquiry.raised_at, Inquiry.id))
     )
 
 
@@ -50,7 +53,13 @@ def get_inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView
     if row is None:
         raise NotFound
     require_permission(act, Permission.correspondence_read, member_id=row.member_id)
-    return build_inquiry_view(row)
+    return _to_view(session, act, row)
+
+
+def _to_view(session: Session, act: Actor, row: Inquiry) -> InquiryView:
+    view = build_inquiry_view(row)
+    is_hidden = not act.is_staff and find_withheld(session, row.campaign_id, row.answer, act.member_id)
+    return replace(view, answer=None) if is_hidden else view
 
 
 def raise_inquiry(
@@ -126,6 +135,7 @@ def answer_inquiry(session: Session, act: Actor, *, inquiry_id: str, answer: str
     row = db.lock_row(session, Inquiry, inquiry_id)
     row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.answered, msg("This enquiry"))
     row.answer = validators.validate_required_text("answer", answer)
+    require_shareable(session, row.campaign_id, "answer", answer, row.member_id)
     row.answered_at = act.at
     log.append(session, act, "correspondence:inquiry:answered", row.id, {"campaign": row.campaign_id})
     _notify_answered(session, act, row)

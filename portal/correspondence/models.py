@@ -167,7 +167,7 @@ class InquiryExhibit(Base):
 
 
 class MemberAccessSetting(Base):
-    """A campaign's member access level. Without a row, members see everything."""
+    """A campaign's member access level. Without a row, members see no files."""
 
     __tablename__ = "correspondence_sight"
 

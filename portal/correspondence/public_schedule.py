@@ -23,6 +23,7 @@ from portal.letters.dto import PublicLetterPage
 from portal.letters.record import schedule
 from portal.letters.record.redaction import get_localized_name, list_member_names
 from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
+from portal.letters.register import case_names
 from portal.lib.storage.store import FileStore
 from portal.signoffs.disclosure.matcher import Matcher
 
@@ -83,8 +84,9 @@ def load_public_schedule(
         page,
         *(letters.get_public_letter(session, reference) for reference in page.sequel.active_supplements),
     ]
+    removed_names = case_names.list_removed_names(session, page.issue.campaign_id)
     sources = tuple(
-        _describe_source(letter)
+        _describe_source(letter, removed_names)
         for letter in pages
         if page.sequel.stands and letter.projection.get("schedule")
     )
@@ -92,7 +94,7 @@ def load_public_schedule(
     return (_read_sources_cached if is_long else _read_sources)(files, sources)
 
 
-def _describe_source(page: PublicLetterPage) -> _Source:
+def _describe_source(page: PublicLetterPage, removed_names: frozenset[str]) -> _Source:
     record = page.projection
     removed = [
         signatory
@@ -100,7 +102,7 @@ def _describe_source(page: PublicLetterPage) -> _Source:
         if status.unnamed_at or status.withdrew_at
     ]
     excluded = frozenset(get_localized_name(signatory["names"], "en") for signatory in removed)
-    names = frozenset(name for signatory in removed for name in list_member_names(signatory))
+    names = removed_names.union(name for signatory in removed for name in list_member_names(signatory))
     is_escaped = schedule.is_schedule_escaped(record)
     return _Source(page.edition.schedule_digest, is_escaped, excluded, record["schedule"]["works"], names)
 

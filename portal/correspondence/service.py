@@ -7,6 +7,7 @@ of them as its campaign allows, and only its own inquiries.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from datetime import date, datetime
 from typing import Final
 
@@ -53,9 +54,16 @@ from portal.correspondence.models import (
     MemberAccess,
     Response,
 )
-from portal.correspondence.visibility import get_member_access, require_participant, set_member_access
+from portal.correspondence.visibility import (
+    get_member_access,
+    get_reader_access,
+    require_participant,
+    set_member_access,
+)
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
+from portal.letters.models import Issue
+from portal.letters.register.public_text import find_withheld
 
 __all__ = [
     "Assessment",
@@ -110,8 +118,7 @@ def get_correspondence(
     require_permission(act, Permission.correspondence_read)
     require_participant(session, act, campaign_id)
     issues = letters.list_campaign_issues(session, campaign_id)
-    member_access = get_member_access(session, campaign_id)
-    access = member_access if act.member_id else MemberAccess.files
+    access = get_reader_access(session, act, campaign_id) if issues else MemberAccess.standing
     return CorrespondenceView(
         campaign_id,
         tuple(
@@ -120,26 +127,50 @@ def get_correspondence(
             if issue.state in _SEALED_STATES
         ),
         list_campaign_inquiries(session, act, campaign_id),
-        member_access,
+        get_member_access(session, campaign_id) if access else MemberAccess.standing,
     )
 
 
 def _build_issue_correspondence(
-    session: Session, act: Actor, issue: IssueView, today: date | None, access: MemberAccess
+    session: Session, act: Actor, issue: IssueView, today: date | None, access: MemberAccess | None
 ) -> IssueCorrespondence:
+    if access is None:
+        return IssueCorrespondence(issue, (), (), ())
     query = _select_deliveries(act).where(Delivery.issue_id == issue.id)
     deliveries = session.scalars(query.order_by(Delivery.prepared_at, Delivery.id)).all()
     rows = session.scalars(
         sa.select(Response).where(Response.issue_id == issue.id).order_by(Response.received_at, Response.id)
     )
-    responses = tuple(build_response_view(row, access) for row in rows)
+    responses = tuple(_to_response_view(session, act, row, access) for row in rows)
     answers = [AssessedResponse(response.received_at, response.assessed) for response in responses]
     statuses = demand_status.compute_demand_statuses(_get_demands(issue), answers, today)
     if access is MemberAccess.standing:
         return IssueCorrespondence(issue, (), (), statuses)
     return IssueCorrespondence(
-        issue, tuple(build_delivery_view(act, row, access) for row in deliveries), responses, statuses
+        issue, tuple(_to_delivery_view(session, act, row, access) for row in deliveries), responses, statuses
     )
+
+
+def _to_response_view(session: Session, act: Actor, row: Response, access: MemberAccess) -> ResponseView:
+    """Omit the whole text if it has a withheld term, because its context could identify the company."""
+    view = build_response_view(row, access)
+    if _is_withheld(session, act, row.issue_id, [row.from_text, row.summary, row.file_name]):
+        return replace(view, from_text="", summary="", file=None)
+    return view
+
+
+def _to_delivery_view(session: Session, act: Actor, row: Delivery, access: MemberAccess) -> DeliveryView:
+    view = build_delivery_view(act, row, access)
+    if _is_withheld(session, act, row.issue_id, [row.to_text, row.tracking, row.slip_name, row.proof_name]):
+        return replace(view, to_text="", tracking=None, slip=None, proof=None)
+    return view
+
+
+def _is_withheld(session: Session, act: Actor, issue_id: str, texts: list[str | None]) -> bool:
+    if act.is_staff:
+        return False
+    campaign_id = session.scalars(sa.select(Issue.campaign_id).where(Issue.id == issue_id)).one()
+    return find_withheld(session, campaign_id, texts, act.member_id) is not None
 
 
 def _select_deliveries(act: Actor) -> sa.Select[Delivery]:
@@ -188,7 +219,7 @@ def get_delivery(session: Session, act: Actor, *, delivery_id: str) -> DeliveryV
     row = session.scalar(_select_deliveries(act).where(Delivery.id == delivery_id))
     if row is None:
         raise NotFound
-    return build_delivery_view(act, row, _require_access(session, act, row.issue_id))
+    return _to_delivery_view(session, act, row, _require_access(session, act, row.issue_id))
 
 
 def get_response(session: Session, act: Actor, *, response_id: str) -> ResponseView:
@@ -197,7 +228,7 @@ def get_response(session: Session, act: Actor, *, response_id: str) -> ResponseV
     row = session.get(Response, response_id)
     if row is None:
         raise NotFound
-    return build_response_view(row, _require_access(session, act, row.issue_id))
+    return _to_response_view(session, act, row, _require_access(session, act, row.issue_id))
 
 
 # --- Deliveries ---
@@ -388,8 +419,8 @@ def _require_access(session: Session, act: Actor, issue_id: str) -> MemberAccess
     # Use the system actor, because a member that joined after the roll was frozen also has access.
     campaign_id = letters.get_issue(session, system_actor(act.at), issue_id).campaign_id
     require_participant(session, act, campaign_id)
-    access = get_member_access(session, campaign_id) if act.member_id else MemberAccess.files
-    if access is MemberAccess.standing:
+    access = get_reader_access(session, act, campaign_id)
+    if access is None or access is MemberAccess.standing:
         raise NotFound
     return access
 

@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.annexes import assign_annex_letters
 from portal.core.errors import Conflict, NotFound
@@ -267,6 +268,8 @@ def add_revision(
 ) -> RevisionView:
     """Add the next revision. Internal to drafting: the caller locks the letter and checks access and text."""
     require_editable_text(view)
+    if not view.supplements:  # A supplement's note is generated.
+        require_shareable(session, view.campaign_id, "note", note)
     row = Revision(
         id=new_id(),
         letter_id=view.id,

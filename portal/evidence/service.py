@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import is_withheld
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
@@ -282,7 +283,13 @@ def list_exhibits(session: Session, act: Actor, *, campaign_id: str) -> tuple[Ex
     """Return a campaign's exhibits. Raise `NotFound` unless the actor is staff or a participant."""
     require_permission(act, Permission.exhibit_read)
     _require_participant(session, act, campaign_id)
-    return load_exhibits(session, campaign_id)
+    return tuple(view for view in load_exhibits(session, campaign_id) if is_shared(session, act, view))
+
+
+def is_shared(session: Session, act: Actor, view: ExhibitView) -> bool:
+    """Return False if the exhibit's description has a name or title that is withheld from the actor."""
+    texts = [view.title, view.note, view.url, view.prompt, view.product, view.file_name]
+    return not is_withheld(session, act, view.campaign_id, {"work": view.work, "texts": texts})
 
 
 def search_exhibits(
@@ -298,7 +305,11 @@ def search_exhibits(
         joined = campaigns.get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Exhibit.campaign_id.in_(joined))
     views = map(_to_view, session.scalars(query))
-    return tuple(view for view in views if normalization.matches_search(exhibit_search_text(view), words))
+    return tuple(
+        view
+        for view in views
+        if normalization.matches_search(exhibit_search_text(view), words) and is_shared(session, act, view)
+    )
 
 
 def exhibit_search_text(view: ExhibitView) -> str:
@@ -312,7 +323,7 @@ def get_exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView
     """Return an exhibit. Raise `NotFound` if it was removed, or unless the actor is staff or takes part."""
     require_permission(act, Permission.exhibit_read)
     row = session.get(Exhibit, exhibit_id)
-    if row is None or row.removed_at is not None:
+    if row is None or row.removed_at is not None or not is_shared(session, act, _to_view(row)):
         raise NotFound
     _require_participant(session, act, row.campaign_id)
     return _to_view(row)

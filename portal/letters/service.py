@@ -40,7 +40,7 @@ from portal.letters.models import (
     IssueState,
 )
 from portal.letters.preflight.publication import require_publication_confirmed
-from portal.letters.register import emails, queries
+from portal.letters.register import case_names, emails, queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.public_text import check_public_text
 from portal.letters.register.queries import get_latest_copies
@@ -325,7 +325,7 @@ def _build_register_entry(session: Session, row: Issue, edition_row: Edition) ->
         row.reference,
         edition_row.edition,
         row.state.value,
-        row.end_reason,
+        case_names.get_public_reason(session, row),
         edition_row.projection,
         edition_row.projection["date"],
         row.published_at is not None,
@@ -485,7 +485,7 @@ def build_issue_view(session: Session, row: Issue) -> IssueView:
         reserved_at=row.reserved_at,
         sealed_at=row.sealed_at,
         published_at=row.published_at,
-        end_reason=row.end_reason,
+        end_reason=case_names.get_public_reason(session, row),
         successor=row.successor,
         editions=tuple(
             _build_edition_view(edition_row, copies.get(edition_row.edition)) for edition_row in editions

@@ -11,7 +11,7 @@ from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters import service, supplements
-from portal.letters.register import queries
+from portal.letters.register import case_names, queries
 from portal.signoffs.dto import RoundView
 
 
@@ -51,7 +51,7 @@ def find_letter_withdrawal(session: Session, letter_id: str, *, with_reason: boo
         row = queries.get_issue_by_reference(session, original.reference)
     if row is None or row.ended_at is None:
         return None
-    reason = row.end_reason if with_reason or row.published_at else None
+    reason = case_names.get_public_reason(session, row) if with_reason or row.published_at else None
     return LetterWithdrawal(row.reference, row.ended_at, reason, row.successor)
 
 

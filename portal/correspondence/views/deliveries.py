@@ -15,8 +15,10 @@ from portal.correspondence import email_outcomes, forms, letter_email, service
 from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState, MemberAccess
 from portal.correspondence.service import Attachment
 from portal.correspondence.views.base import bp, form_time_to_utc, get_association_date
+from portal.correspondence.visibility import get_member_access
 from portal.identity import service as identity
 from portal.letters.dto import IssueView
+from portal.letters.register.public_text import find_withheld
 from portal.members import service as members
 from portal.notifications import mailer, outbox
 from portal.web.access import route
@@ -76,6 +78,12 @@ def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
     return db.read(
         service.get_issue_correspondence, current_actor(), issue_id=issue_id, today=get_association_date()
     )
+
+
+@bp.app_template_global()
+def find_withheld_term(campaign_id: str, value: object) -> str | None:
+    """Return the name or title that hides *value* from members. It is None for anyone but staff."""
+    return db.fetch(find_withheld, campaign_id, value) if current_actor().is_staff else None
 
 
 def _store_upload(upload: FileStorage | None) -> Attachment | None:
@@ -332,7 +340,12 @@ def respond(issue_id: str) -> ResponseReturnValue:
             )
             return flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)
     page = render_template(
-        "correspondence/respond.html", form=form, issue=issue, demands=demands, problems=form.problems
+        "correspondence/respond.html",
+        shares_files=db.fetch(get_member_access, issue.campaign_id) is MemberAccess.files,
+        form=form,
+        issue=issue,
+        demands=demands,
+        problems=form.problems,
     )
     return page, form.status_code
 
@@ -410,7 +423,10 @@ def forward(inquiry_id: str) -> ResponseReturnValue:
 def answer(inquiry_id: str) -> ResponseReturnValue:
     """Record the answer to an inquiry."""
     form = forms.InquiryAnswerForm()
-    if not form.validate_on_submit():
-        return _render_inquiry_page(inquiry_id, form)
-    db.run(service.answer_inquiry, current_actor(), inquiry_id=inquiry_id, answer=form.answer.data or "")
-    return flash_and_redirect(msg("Answer recorded."), ".inquiry", inquiry_id=inquiry_id)
+    if form.validate_on_submit():
+        with form.catch_errors(ValidationError):
+            db.run(
+                service.answer_inquiry, current_actor(), inquiry_id=inquiry_id, answer=form.answer.data or ""
+            )
+            return flash_and_redirect(msg("Answer recorded."), ".inquiry", inquiry_id=inquiry_id)
+    return _render_inquiry_page(inquiry_id, form)

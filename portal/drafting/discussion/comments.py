@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import FieldError, NotFound, ValidationError
@@ -162,6 +163,9 @@ def add_comment(
         revision = service.load_revision(session, parent.revision_id)
         language, place, quote = parent.language, (parent.section_id, parent.block_id), parent.quote
     _check_quote(quote, get_passage(revision.document, language, place).source)
+    reader_id = parent.member_id if parent and audience is Audience.staff else None
+    if act.is_staff and (reader_id or audience is not Audience.staff):
+        require_shareable(session, letter.campaign_id, "text", text, reader_id)
     row = Comment(
         id=new_id(),
         answers=answers,

@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
@@ -317,6 +318,8 @@ def _record_decision(
 
 
 def _notify_decision(session: Session, act: Actor, row: Proposal, letter: LetterView) -> None:
+    reader_id = row.member_id if row.audience is Audience.staff else None
+    require_shareable(session, letter.campaign_id, "reason", row.answer, reader_id)
     context = {"outcome": row.state.value, "reason": row.answer}
     notify_author(
         session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context

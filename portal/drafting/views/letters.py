@@ -11,6 +11,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import is_withheld
 from portal.core.actor import Actor
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
@@ -139,7 +140,11 @@ def _list_revision_notes(act: Actor, old: RevisionView, new: RevisionView) -> tu
     revisions = [
         revision for revision in reversed(letter.revisions) if old.number < revision.number <= new.number
     ]
-    return tuple((revision.number, revision.note) for revision in revisions)
+    return tuple(
+        (revision.number, revision.note)
+        for revision in revisions
+        if not db.read(is_withheld, act, letter.campaign_id, revision.note)
+    )
 
 
 # --- New letter: paste, upload, use the template, or copy an earlier letter ---

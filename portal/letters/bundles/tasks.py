@@ -129,7 +129,7 @@ def _collect_staff_files(
     paths: dict[str, Fetch] = {"association/record.full.json": partial(_dump_json, record)}
     paths["association/certificate.pdf"] = partial(_render_certificate, house, record)
     paths |= _collect_receipts(session, act, issue, house)
-    return paths | _collect_exhibits(session, issue, house, "association/exhibits", is_public=False)
+    return paths | _collect_exhibits(session, act, issue, house, "association/exhibits", is_public=False)
 
 
 def _collect_member_files(
@@ -138,7 +138,7 @@ def _collect_member_files(
     """Collect the exhibits unless the member left the campaign, and its receipt if it answered."""
     paths: dict[str, Fetch] = {}
     if campaigns.has_joined(session, issue.campaign_id, act.member_id):
-        paths |= _collect_exhibits(session, issue, house, "exhibits", is_public=True)
+        paths |= _collect_exhibits(session, act, issue, house, "exhibits", is_public=True)
     current = {
         **signoffs.current_signoffs(session, issue.round_id, act.at),
         **tally.get_latest_answers(session, issue.round_id, supporters=True),
@@ -221,7 +221,7 @@ def _collect_receipts(
 
 
 def _collect_exhibits(
-    session: Session, issue: IssueView, house: Installation, folder: str, *, is_public: bool
+    session: Session, act: Actor, issue: IssueView, house: Installation, folder: str, *, is_public: bool
 ) -> dict[str, Fetch]:
     """Collect the files of the exhibits that the letter encloses, even if they have been removed since."""
     enclosed = select_exhibits(issue.editions[0].projection["exhibits"], is_public)
@@ -232,7 +232,7 @@ def _collect_exhibits(
             house.files.get, exhibit.sha256
         )
         for exhibit in exhibits
-        if exhibit.number in numbers
+        if exhibit.number in numbers and evidence.is_shared(session, act, exhibit)
     }
 
 

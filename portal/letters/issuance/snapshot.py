@@ -14,13 +14,16 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import get_localized_text
 from portal.letters.installation import Installation
 from portal.letters.issuance.vote_summary import build_vote_summary
+from portal.letters.models import Issue
 from portal.letters.record import editions
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import omit_hidden_creators
+from portal.letters.record.omissions import add_omissions
 from portal.letters.record.presentation import describe_presentation
 from portal.letters.record.redaction import find_disclosing_fields
-from portal.letters.register import queries
+from portal.letters.record.supporters import list_all_named
+from portal.letters.register import case_names, queries
 from portal.members import names
 from portal.members import service as members
 from portal.signoffs.answers.entry import describe_location, describe_names, describe_signer
@@ -30,7 +33,7 @@ from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
 from portal.signoffs.schedule.marks import load_marks
 from portal.signoffs.schedule.snapshots import build_round_schedule, list_removed_titles
 from portal.signoffs.supporters import Supporter, list_supporters
-from portal.works.service import load_submitted_titles
+from portal.works.service import get_latest_submissions_for, load_submitted_titles
 
 
 def build_round_record(
@@ -52,6 +55,8 @@ def build_round_record(
     earlier = list(_load_earlier_letters(session, frozen.frame))
     for record, _works in earlier:  # A supplement must not name a company that its letter hides.
         works = omit_hidden_creators(record, records.EditionKind.public, works)
+    if removed_names := case_names.list_removed_names(session, frozen.campaign_id):
+        works = editions.omit_creators(Matcher(removed_names), works)
     letter = _build_letter_content(act, frozen, reference, house, zone)
     absent = [line for line in frozen.roll if line.member_id not in by_member]
     absent_names = {
@@ -69,12 +74,40 @@ def build_round_record(
     )
     if "supplements" in frozen.frame:
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
-    removed = list_removed_titles(session, frozen.round_id, frozen.signoffs)
+    withheld = _add_withheld_earlier(session, full, frozen)
+    removed = [*list_removed_titles(session, frozen.round_id, frozen.signoffs)]
+    if withheld and full["exhibits"]:
+        lists = get_latest_submissions_for(session, frozen.campaign_id, withheld).values()
+        removed += [row[1] for row in load_submitted_titles(session, [latest.id for latest in lists])]
     if redacted := find_redacted_fields(session, full, works, absent, earlier, removed):
         full["redacted"] = redacted
+    add_omissions(full, works, withheld)
     if reference is not None:
         reject_hidden_names(full, works)
     return full, works
+
+
+def _add_withheld_earlier(
+    session: Session, full: dict[str, Any], letter: IssuanceSnapshot
+) -> dict[str, Mapping[str, str]]:
+    """Return, by ID, the names that the case's sealed letters withhold, of companies that do not sign here.
+
+    They are stored in the record as ``withheld``, except in a supplement, whose text cannot change any more.
+    """
+    withheld: dict[str, Mapping[str, str]] = {}
+    for issue_id in case_names.list_sealed_ids(session, letter.campaign_id):
+        record = session.get_one(Issue, issue_id).record
+        removed = case_names.list_removed_ids(session, letter.campaign_id)
+        withheld |= record["others"]
+        for entry in list_all_named(record):
+            withheld.pop(entry["member"], None)
+            if entry["consent"] != records.Consent.public or entry["member"] in removed:
+                withheld[entry["member"]] = {**entry["names"], "legal": entry.get("legal_name", "")}
+    for entry in list_all_named(full):
+        withheld.pop(entry["member"], None)
+    if withheld and "supplements" not in letter.frame:
+        full["withheld"] = withheld
+    return withheld
 
 
 def _build_supporters(
@@ -166,7 +199,9 @@ def build_unsent_record(
 ) -> dict[str, Any]:
     """Return a draft record of a letter that has no round yet, by default without signatories or works."""
     letter = _build_letter_content(act, planned, None, house, members.get_time_zone(session, house.settings))
-    return records.build_full_record(letter, signatories, listed, salt=secrets.token_hex(32))
+    full = records.build_full_record(letter, signatories, listed, salt=secrets.token_hex(32))
+    _add_withheld_earlier(session, full, planned)
+    return full
 
 
 def add_reference(draft: Mapping[str, Any], reference: str, house: Installation) -> dict[str, Any]:

@@ -37,7 +37,7 @@ from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.passages import list_party_names
 from portal.signoffs.rounds import coalition
 
-_PRIVATE_KEYS: Final = frozenset({"salt", "others", "counted", "redacted"})
+_PRIVATE_KEYS: Final = frozenset({"salt", "others", "counted", "redacted", "withheld"})
 """The keys of a full record that are omitted from every projection."""
 
 
@@ -80,10 +80,12 @@ def omit_hidden_creators(
 
     Members that did not sign count too, so an omission does not show that a company signed unnamed.
     """
-    names = {name for work in works for name in work.creators}
-    hidden = (
-        set(filter(get_hidden_content(full, edition, ()).build_matcher().find, names)) if names else names
-    )
+    return omit_creators(get_hidden_content(full, edition, ()).build_matcher(), works)
+
+
+def omit_creators(matcher: Matcher, works: Sequence[ScheduledWork]) -> list[ScheduledWork]:
+    """Return *works* without the creators in which *matcher* finds a name."""
+    hidden = set(filter(matcher.find, {name for work in works for name in work.creators}))
     return [
         work
         if hidden.isdisjoint(work.creators)
@@ -120,6 +122,7 @@ def get_hidden_content(
     visible, hidden = _split_by_visibility(full, edition)
     for supporter in list_supporters(full):
         (visible if _is_named(supporter, edition) else hidden).append(supporter)
+    hidden += [{"member": member, "names": names} for member, names in full.get("withheld", {}).items()]
     if hide_all:
         return HiddenContent([*visible, *hidden], works, (), (), list_party_names(full))
     listed = list_edition_works(full, edition, works)

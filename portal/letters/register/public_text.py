@@ -1,19 +1,62 @@
-"""Check text that staff add to the public register after a letter is issued. The caller checks access."""
+"""Search the text that staff share with members or the public. The caller checks access.
+
+Every company of a case and every submitted title is withheld, unless the sealed public editions show it.
+Companies that declined or never answered count too, so a hidden text does not tell that a company signed.
+"""
 
 from __future__ import annotations
 
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from functools import lru_cache
+from typing import Any
+
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.models import Letter
 from portal.letters.issuance.snapshot import deserialize_scheduled_work
 from portal.letters.models import Issue
 from portal.letters.record import editions, schema
 from portal.letters.record.redaction import list_member_names
-from portal.letters.register import queries
+from portal.letters.register import case_names, queries
+from portal.lib.title_keys import fold
 from portal.members import service as members
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.passages import list_party_names
+from portal.signoffs.models import Round
+from portal.works.models import Submission
+from portal.works.service import load_submitted_titles
+
+_Index = tuple[Matcher, Mapping[str, set[str]]]
+"""A matcher, and the IDs of the companies that each folded term belongs to."""
+
+
+def find_withheld(
+    session: Session, campaign_id: str, value: Any, reader_id: str | None = None, *, is_new: bool = False
+) -> str | None:
+    """Return a name or title in the text or JSON *value* that the member *reader_id* may not see, or None.
+
+    Show the result only to staff. In a text that *is_new*, only a certain mention counts. A stored one is
+    searched once the case has a sealed letter; until then it belongs to the draft, which all signers share.
+    """
+    sealed_ids = case_names.list_sealed_ids(session, campaign_id) if value else ()
+    if not value or not (is_new or sealed_ids):
+        return None
+    matcher, owners = _load_index(session, campaign_id, sealed_ids)
+    work = value.get("work") if isinstance(value, Mapping) else None
+    for mention in (*matcher.find(value), *matcher.find(work, is_title=True)):
+        owner_ids = owners[fold(mention.term)]
+        # Staff may write to a company about a joint work, but a reply that cites it shows who else signed.
+        is_allowed = (
+            (reader_id in owner_ids or not mention.is_certain) if is_new else owner_ids == {reader_id}
+        )
+        if not is_allowed:
+            return mention.term
+    return None
 
 
 def check_public_text(session: Session, row: Issue, text: str) -> LazyMessage | None:
@@ -21,30 +64,70 @@ def check_public_text(session: Session, row: Issue, text: str) -> LazyMessage | 
 
     The letter's supplements count, and for a supplement so does the letter that it supplements.
     """
-    for mention in _build_matcher(session, row).find(text):
+    original = queries.get_issue_by_reference(session, _get_original_reference(row))
+    related = (original, *queries.list_sealed_supplements(session, original))
+    shown_ids = (row.id, *(letter.id for letter in related if letter.published_at and letter is not row))
+    matcher, _owners = _load_index(session, row.campaign_id, shown_ids)
+    for mention in matcher.find(text):
         # Rewording an entry costs little, so several words count even if they may be a coincidence.
         if mention.is_certain or " " in mention.term:
             return msg("%(name)s cannot be named publicly. Remove the name.", name=mention.term)
     return None
 
 
-def _build_matcher(session: Session, row: Issue) -> Matcher:
-    supplemented = row.record.get("supplements")
-    original = queries.get_issue_by_reference(session, supplemented["reference"]) if supplemented else row
-    participants = campaigns.list_participants(session, row.campaign_id)
-    invited = members.roll_members(session, [participant.member_id for participant in participants])
-    names = [name for member in invited for name in member.names.values()]
-    visible_names, titles, visible_titles = list_party_names(row.record), [], []
-    for letter in {original, row, *queries.list_sealed_supplements(session, original)}:
-        works = [deserialize_scheduled_work(work) for work in letter.works]
-        is_unpublished = letter is not row and letter.published_at is None
-        content = editions.get_hidden_content(
-            letter.record, schema.EditionKind.public, works, hide_all=is_unpublished
+def _get_original_reference(issue: Issue) -> str:
+    return str(issue.record.get("supplements", {}).get("reference", issue.reference))
+
+
+@db.cached_query
+def _load_index(session: Session, campaign_id: str, shown_ids: tuple[str, ...]) -> _Index:
+    """Index the case's names and titles. Those that the issues *shown_ids* make public are not matched."""
+    participants = campaigns.list_participants(session, campaign_id)
+    names = case_names.list_roll_names(session, campaign_id) | {
+        (member.member_id, name)
+        for member in members.roll_members(session, [participant.member_id for participant in participants])
+        for name in member.names.values()
+    }
+    frames = session.scalars(sa.select(Round.frame).join(Letter).where(Letter.campaign_id == campaign_id))
+    parties = frozenset(name for frame in frames for name in list_party_names(frame))
+    query = sa.select(Submission.id, Submission.member_id).where(Submission.campaign_id == campaign_id)
+    submitters = {row.id: row.member_id for row in session.execute(query)}
+    removed = case_names.list_removed_ids(session, campaign_id)
+    cache = _get_index_cache(names, parties, frozenset(submitters), removed, shown_ids)
+    if not cache:
+        titles = [
+            (submitters[key], title) for key, title, _ in load_submitted_titles(session, list(submitters))
+        ]
+        owners = defaultdict(set)
+        for member_id, term in (*names, *titles):
+            owners[fold(term)].add(member_id)
+        public = _list_public_terms((session.get_one(Issue, key) for key in shown_ids), removed)
+        matcher = Matcher(
+            (name for _id, name in names),
+            (title for _id, title in titles),
+            visible_names=[*parties, *(term for kind, term in public if kind == "name")],
+            visible_titles=(term for kind, term in public if kind == "title"),
         )
-        removed = queries.get_name_removals(queries.list_notices(session, letter.id), "public")
-        for member in content.visible_members:
-            (names if member["member"] in removed else visible_names).extend(list_member_names(member))
-        names += [name for member in content.members for name in list_member_names(member)]
-        titles += [title for work in content.works for title in work.all_titles]
-        visible_titles += [title for work in content.visible_works for title in work.all_titles]
-    return Matcher(names, titles, visible_names=visible_names, visible_titles=visible_titles)
+        cache.append((matcher, owners))
+    return cache[0]
+
+
+@lru_cache(maxsize=2)
+def _get_index_cache(*_inputs: object) -> list[_Index]:
+    """Return the cache for these inputs. Submissions and records never change, so it is never stale."""
+    return []
+
+
+def _list_public_terms(issues: Iterable[Issue], removed: frozenset[str]) -> set[tuple[str, str]]:
+    """Return the kind and text of the terms that every letter shows, itself or through a supplement."""
+    by_letter: dict[str, set[tuple[str, str]]] = defaultdict(set)
+    for issue in issues:
+        works = [deserialize_scheduled_work(work) for work in issue.works]
+        content = editions.get_hidden_content(issue.record, schema.EditionKind.public, works)
+        named = (member for member in content.visible_members if member["member"] not in removed)
+        listed = (work for work in content.visible_works if removed.isdisjoint(work.owners))
+        by_letter[_get_original_reference(issue)].update(
+            (("name", name) for member in named for name in list_member_names(member)),
+            (("title", title) for work in listed for title in work.all_titles),
+        )
+    return set.intersection(*by_letter.values()) if by_letter else set()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
-from typing import Any
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -22,6 +22,7 @@ from portal.letters.models import (
     NoticeKind,
 )
 from portal.letters.record.supporters import count_supporters, list_all_named, list_supporters
+from portal.letters.register import case_names
 from portal.letters.register.addenda import (
     LetterAddenda,
     RegisterNotice,
@@ -30,6 +31,8 @@ from portal.letters.register.addenda import (
     SupporterGroup,
 )
 from portal.signoffs import tally
+
+_HIDDEN_TEXT: Final = {"en": "(Text not shown in this edition)", "ja": "（この版では内容を掲げません）"}
 
 
 def count_signatories(session: Session, issue_id: str) -> int:
@@ -67,7 +70,15 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
         date=projection["date"],
         round_id=row.round_id,
         notices=tuple(
-            RegisterNotice(notice.number, notice.kind.value, notice.at, notice.text, len(notice.members))
+            RegisterNotice(
+                notice.number,
+                notice.kind.value,
+                notice.at,
+                _HIDDEN_TEXT
+                if edition == "public" and case_names.has_removed_name(session, row.campaign_id, notice.text)
+                else notice.text,
+                len(notice.members),
+            )
             for notice in notices
         ),
         supplements=tuple(

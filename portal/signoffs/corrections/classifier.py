@@ -211,7 +211,11 @@ def _compare_passage(passage: _Passage, names: Collection[str]) -> Iterator[Flag
         _tokenize(passage.before, passage.language), _tokenize(passage.after, passage.language)
     ):
         category = _classify_run(before, after, passage.language)
-        refused = category in BLOCKING_CATEGORIES or passage.kind == "demand"
+        refused = (
+            category in BLOCKING_CATEGORIES
+            or passage.kind == "demand"
+            or not _has_word_lists(passage.language)
+        )
         if category is ChangeCategory.wording:
             category = ChangeCategory.name if renamed else _CATEGORY_BY_KIND.get(passage.kind, category)
         reported.add(category)
@@ -238,12 +242,17 @@ def _compare_punctuation(passage: _Passage) -> Iterator[FlaggedChange]:
             yield FlaggedChange(*location, ChangeCategory.marks, False, change.before, change.after)
 
 
+def _has_word_lists(language: str) -> bool:
+    """Return False for a language in which a negation or a number cannot be told from a typo."""
+    return language.partition("-")[0] in {"en", "ja"}
+
+
 def _is_comma_sensitive(sentence: str, language: str) -> bool:
     """Return True if a sentence has a negation, a word of obligation or scope, or one that opens a clause.
 
     Always True for languages without word lists.
     """
-    if language.partition("-")[0] not in {"en", "ja"}:
+    if not _has_word_lists(language):
         return True
     clause_words = _load_word_lists("en")["clause"]
     return any(
@@ -312,7 +321,7 @@ def _tokenize(text: str, language: str) -> tuple[_Word, ...]:
     if language.partition("-")[0] == "ja":
         return tuple(_tokenize_japanese(normalized))
     lists = _load_word_lists("en") if language.partition("-")[0] == "en" else {}
-    return tuple(_tokenize_latin(normalized.replace("can not", "cannot"), lists))
+    return tuple(_tokenize_latin(normalized.replace("can not", "cannot") if lists else normalized, lists))
 
 
 def _tokenize_latin(text: str, lists: Mapping[str, Collection[str]]) -> Iterator[_Word]:
@@ -323,7 +332,7 @@ def _tokenize_latin(text: str, lists: Mapping[str, Collection[str]]) -> Iterator
         key = word.lower() if is_first or word.lower() == "it's" else word
         key = _load_misspellings().get(key, key) if lists else key
         category = _classify_word(key if key.islower() else word, lists, is_first=is_first)
-        if key == previous_key and key.isalpha() and category in {None, ChangeCategory.force}:
+        if lists and key == previous_key and key.isalpha() and category in {None, ChangeCategory.force}:
             continue  # Ignore an accidentally repeated word.
         previous_key = key
         yield _Word(key, word, category)

@@ -17,6 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, ValidationError
@@ -155,6 +156,7 @@ def _store_proposal(
             msg("Another correction is awaiting confirmation. Confirm or withdraw that correction first.")
         )
     validate_reason(reason)
+    require_shareable(session, view.campaign_id, "reason", reason)
     old = drafting.load_revision(session, view.revision_id)
     if document.digest == old.digest:
         raise Conflict(msg("You have not changed the text."))

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
@@ -51,6 +52,7 @@ def extend_round(
         )
     deadline, reason = deadline.astimezone(UTC), reason.strip()
     _validate_extension(row.deadline, deadline, reason)
+    require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason)
     change = store_extension(session, act, row, deadline, reason, person_id=act.person_id)
     view = build_round_view(session, row)
     emails.notify_members(

@@ -19,6 +19,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
@@ -64,6 +65,7 @@ def void_approval(
     reason = " ".join(reason.split())
     if error := (check_text(reason, MAX_REASON) if reason else msg("Enter a reason.")):
         raise ValidationError([FieldError("reason", error)])
+    require_shareable(session, view.campaign_id, "reason", reason, approval.member_id)
     signoff = NewSignoff(
         round=view,
         line=session.get_one(RollEntry, (round_id, approval.member_id)),

@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.member_emails import list_link_holders, notify_people
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
@@ -115,6 +116,10 @@ def return_submission(
     require_permission(act, Permission.works_return)
     row, submission = _lock_for_review(session, campaign_id, member_id, submission_id)
     row.state = transition(LIST_TRANSITIONS, row.state, ListState.returned, msg("The works list"))
+    notes = [
+        remark.text for remark in remarks.get_remarks_by_number(session, submission_id, unsent=True).values()
+    ]
+    require_shareable(session, campaign_id, "reason", "\n".join([reason, *notes]), member_id)
     row.reason, row.changed_at = reason.strip(), act.at
     remark_count = remarks.mark_remarks_sent(session, act, row, submission)
     if not row.reason and not remark_count:

@@ -2,21 +2,26 @@
 
 import json
 from datetime import timedelta
+from functools import partial
 
 import pytest
 
 from portal import db
 from portal.core.errors import Conflict, ValidationError
 from portal.core.permissions import Role
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.text.document import document_from_json
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance import snapshot
 from portal.letters.record.editions import project_record
+from portal.letters.record.omissions import add_omissions
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
 from portal.signoffs import service as signoffs
+from portal.signoffs.consents import Naming
 from portal.signoffs.rounds import closing
 from portal.works import service as works
 from tests.application.small_app import client_of, small_app
@@ -58,6 +63,7 @@ class Campaign:
             captured_at=self.staff.at - timedelta(days=1),
             data=title.encode(),
             file_name="clip.txt",
+            url=f"https://video.example/{len(title)}",
             files=self.installation.files,
         )
 
@@ -81,14 +87,16 @@ class Campaign:
         issuance.seal_issue(self.staff, issue_id=reserved.id, house=self.installation)
         return db.read(letters.get_issue, self.staff, reserved.id)
 
-    def project(self):
-        """Return the public edition's record and schedule as they would be now, as one text."""
-
+    def build_record(self):
         def build(session, act):
             frozen = closing.preview_issuance(session, act, round_id=self.scenario.round.id)
             return snapshot.build_round_record(session, act, frozen, None, self.installation)
 
-        record, listed_works = db.read(build, self.staff)
+        return db.read(build, self.staff)
+
+    def project(self):
+        """Return the public edition's record and schedule as they would be now, as one text."""
+        record, listed_works = self.build_record()
         projection, schedule = project_record(record, EditionKind.public, listed_works)
         return json.dumps(projection, ensure_ascii=False) + schedule.decode()
 
@@ -122,6 +130,7 @@ def test_withheld_title_is_not_published_by_an_exhibit_a_reason_or_a_supplement(
     issue = campaign.issue()
     for edition in issue.editions:
         assert "Starfall" not in json.dumps(edition.projection)
+    assert ["Starfall" in campaign.read_as(n) for n in (0, 1)] == [False, True]
     with pytest.raises(ValidationError):
         db.run(
             supplements.add_notice,
@@ -144,6 +153,66 @@ def test_exhibits_do_not_tell_an_unnamed_signatory_from_a_member_that_did_not_si
     public = campaign.project()
     assert "resembling “Harbour Lights”" in public
     assert [word for word in ("Starfall", "Autumn", "redacted") if word in public] == []
+    assert public.count("video.example") == 1
+
+
+def test_printed_title_that_names_a_hidden_company_is_omitted(campaign):
+    campaign.vote()
+    record, listed = campaign.build_record()
+    for entry in record["signatories"]["named"]:
+        entry["signer"] = {"name": "Ann Lee", "title": {"en": "Director of Company 1, Inc."}}
+    add_omissions(record, listed, {})
+    kept = [entry["consent"] for entry in record["signatories"]["named"] if "signer" in entry]
+    assert kept == ["unnamed"]  # Company 1 may name itself.
+
+
+@pytest.mark.integration
+def test_follow_up_cannot_name_a_supporter_that_the_first_letter_withholds(campaign):
+    campaign.vote()
+    campaign.scenario.support("Tidewater Guild", naming=Naming.unnamed)
+    text = document_from_json(campaign.issue().editions[0].projection)
+    campaign.scenario.letter_id = db.run(
+        create_follow_up_letter, campaign.staff, letter_id=campaign.scenario.letter_id, text=text
+    ).id
+    campaign.add_sentence("Tidewater Guild agrees.")
+    campaign.vote()
+    with pytest.raises(Conflict, match="Tidewater Guild"):
+        campaign.reserve()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_removed_first", [True, False])
+def test_removed_name_is_no_creator_in_a_supplement(campaign, is_removed_first):
+    scenario, files = campaign.scenario, campaign.installation.files
+    data = b"title,kind,year,creators\nMist,film,2020,Company 0 Inc.\nRain,film,2020,Ann Lee\n"
+    scenario.submissions[scenario.member_ids[2]] = submit_works_file(
+        campaign.manager(2), scenario.campaign_id, data, "works.csv"
+    )
+    campaign.vote()
+    first = db.run(letters.publish_issue, campaign.staff, issue_id=campaign.issue().id)
+    db.run(
+        supplements.add_notice,
+        campaign.staff,
+        issue_id=first.id,
+        kind="correction",
+        text={"en": "Company 0, Inc. has moved."},
+    )
+    remove = partial(
+        db.run, supplements.withdraw_name, scenario.signatories[scenario.member_ids[0]], issue_id=first.id
+    )
+    if is_removed_first:
+        remove()
+    scenario.letter_id = db.run(supplements.start_supplement, campaign.staff, issue_id=first.id)
+    campaign.open("1")
+    scenario.sign(2)
+    second = db.run(letters.publish_issue, campaign.staff, issue_id=campaign.issue().id)
+    assert (b"Company 0" in files.get(second.editions[-1].schedule_digest)) is not is_removed_first
+    if not is_removed_first:
+        remove()
+    for path in (first.reference, second.reference, f"{second.reference}/works.csv"):
+        page = campaign.app.test_client().get(f"/letters/{path}").text
+        assert "Ann Lee" in page
+        assert "Company 0" not in page
 
 
 @pytest.mark.integration

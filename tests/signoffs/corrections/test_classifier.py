@@ -347,3 +347,25 @@ def test_signs_and_punctuation_that_regroups_a_sentence_are_flagged(language, ol
 
 def test_changing_minus_sign_style_is_not_flagged():
     assert classify("en", "The margin was -5 percent.", "The margin was –5 percent.") == []
+
+
+@pytest.mark.parametrize(
+    ("language", "old", "new"),
+    [
+        ("de", "Wir erteilen eine Lizenz.", "Wir erteilen keine Lizenz."),
+        ("fr", "Cet usage est licite.", "Cet usage est illicite."),
+        ("fr-CA", "Nous nous engageons.", "Nous engageons."),
+        ("hi", "यह काम है", "यह कीम है"),
+    ],
+)
+def test_changed_word_is_refused_in_a_language_without_word_lists(language, old, new):
+    before, after = (
+        Document(
+            (language,),
+            language,
+            {language: "X"},
+            {language: (Section("facts", "", (Block("p1", BlockKind.paragraph, text),)),)},
+        )
+        for text in (old, new)
+    )
+    assert any(change.refused for change in find_flagged_changes(before, after))

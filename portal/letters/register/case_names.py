@@ -1,0 +1,57 @@
+"""Query the companies of a case, and which of them its letters name. The caller checks access."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.drafting.models import Letter
+from portal.letters.models import Issue, Notice, NoticeKind
+from portal.signoffs.disclosure.matcher import Matcher
+from portal.signoffs.models import RollEntry, Round
+
+
+@db.cached_query
+def list_roll_names(session: Session, campaign_id: str) -> frozenset[tuple[str, str]]:
+    """Return the ID and each name of every member and supporter on any roll of the case."""
+    query = sa.select(RollEntry.member_id, RollEntry.names, RollEntry.legal_name).join(Round).join(Letter)
+    return frozenset(
+        (member_id, name)
+        for member_id, names, legal_name in session.execute(query.where(Letter.campaign_id == campaign_id))
+        for name in (*names.values(), legal_name)
+        if name
+    )
+
+
+@db.cached_query
+def list_removed_ids(session: Session, campaign_id: str) -> frozenset[str]:
+    """Return the companies that removed their name from the public page of any letter of the case."""
+    query = sa.select(Notice.members).join(Issue).where(Issue.campaign_id == campaign_id)
+    return frozenset[str]().union(*session.scalars(query.where(Notice.kind == NoticeKind.unnaming)))
+
+
+def list_removed_names(session: Session, campaign_id: str) -> frozenset[str]:
+    """Return the names of the companies in `list_removed_ids`."""
+    removed = list_removed_ids(session, campaign_id)
+    roll = list_roll_names(session, campaign_id) if removed else ()
+    return frozenset(name for member_id, name in roll if member_id in removed)
+
+
+def has_removed_name(session: Session, campaign_id: str, text: Mapping[str, str] | str | None) -> bool:
+    """Return True if a text in the public register names a company that has since removed its name."""
+    return bool(text and Matcher(list_removed_names(session, campaign_id)).find(text))
+
+
+def get_public_reason(session: Session, issue: Issue) -> str | None:
+    """Return why a letter was withdrawn, unless the reason has a name that was removed since."""
+    return None if has_removed_name(session, issue.campaign_id, issue.end_reason) else issue.end_reason
+
+
+@db.cached_query
+def list_sealed_ids(session: Session, campaign_id: str) -> tuple[str, ...]:
+    """Return the IDs of the case's sealed letters and supplements, oldest first."""
+    query = sa.select(Issue.id).where(Issue.campaign_id == campaign_id, Issue.sealed_at.is_not(None))
+    return tuple(session.scalars(query.order_by(Issue.reserved_at, Issue.reference)))

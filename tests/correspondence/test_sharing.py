@@ -1,0 +1,132 @@
+"""What staff share passes the withheld-name search, and every download names its edition.
+
+Companies 0 and 2 signed publicly, Company 1 is named only to the recipient, and the others did not answer.
+"""
+
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.core.digest import digest_bytes
+from portal.core.errors import NotFound, ValidationError
+from portal.correspondence import service
+from portal.correspondence.service import Assessment, Attachment, MemberAccess
+from portal.evidence import service as evidence
+from portal.hooks import install_withheld_search
+from portal.letters import service as letters
+from portal.letters import supplements
+from portal.signoffs.rounds.extension import extend_round
+from tests.application.small_app import client_of, submit
+from tests.signoffs.scenario import AT, DEADLINE
+
+FILE = Attachment("reply.pdf", digest_bytes(b"reply"))
+
+
+def record_reply(issued, summary):
+    assessed = {demand.number: Assessment.refused for demand in issued.run(service.list_issue_demands)}
+    return issued.run(
+        service.record_response,
+        received_at=AT,
+        from_text="Counsel",
+        summary=summary,
+        assessed=assessed,
+        file=FILE,
+    )
+
+
+def names_company(error):
+    return "Company 1, Inc. cannot be named" in str(error.problems[0].sentence)
+
+
+def read_reply(issued, member, reply):
+    view = db.read(service.get_response, issued.member(member), response_id=reply.id)
+    return view.summary, view.file
+
+
+def test_reply_is_hidden_alike_for_confidential_silent_and_removed_names(issued):
+    confidential, public, silent = (record_reply(issued, f"About Company {n}, Inc.") for n in (1, 2, 3))
+    assert read_reply(issued, 0, public) == (public.summary, None)
+    scenario = issued.scenario
+    db.run(
+        service.set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=MemberAccess.files
+    )
+    assert read_reply(issued, 0, public) == (public.summary, FILE)
+    assert read_reply(issued, 0, confidential) == read_reply(issued, 0, silent) == ("", None)
+    assert read_reply(issued, 1, confidential) == (confidential.summary, FILE)
+    issued.run(supplements.withdraw_name, issued.member(2))
+    assert read_reply(issued, 0, public) == ("", None)
+
+
+def test_company_that_declined_sees_no_correspondence(issued):
+    reply = record_reply(issued, "No.")
+    issued.start_supplement()
+    issued.scenario.open("1")
+    issued.scenario.sign(3, "decline")
+    (view,) = db.read(
+        service.get_correspondence, issued.member(3), campaign_id=issued.scenario.campaign_id
+    ).issues
+    assert (view.responses, view.demands) == ((), ())
+    with pytest.raises(NotFound):
+        read_reply(issued, 3, reply)
+
+
+def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
+    app, issued = app_and_letter
+    scenario, text = issued.scenario, "About Company 1, Inc."
+    case = {"campaign_id": scenario.campaign_id}
+    record_reply(issued, text)
+    issued.run(service.prepare_delivery, channel=service.DeliveryChannel.post, to_text=text)
+    exhibit = db.run(
+        evidence.add_exhibit,
+        scenario.staff,
+        **case,
+        title={"en": text},
+        captured_at=AT,
+        data=b"clip",
+        file_name="clip.mp4",
+        files=issued.installation.files,
+    )
+    staff, member = client_of(app, scenario.staff), client_of(app, issued.member(0))
+    base = f"/campaigns/{scenario.campaign_id}"
+    for page in (f"{base}/correspondence", f"{base}/exhibits", "/search?q=clip"):
+        assert "Company 1" in staff.get(page).text
+        response = member.get(page)
+        assert response.status_code == 200
+        assert "Company 1" not in response.text
+    assert "hidden from other companies" in staff.get(f"{base}/correspondence").text
+    assert member.get(f"/exhibits/{exhibit.id}/file").status_code == 404
+
+    inquiry = db.run(service.raise_inquiry, issued.member(0), **case, text="Who else?")
+    refused = submit(staff, f"/inquiries/{inquiry.id}/answer", on=f"/inquiries/{inquiry.id}", answer=text)
+    assert refused.status_code == 422
+    assert text in refused.text
+    assert "cannot be named to other companies" in refused.text
+
+    status = staff.get(f"/rounds/{issued.round.id}").text
+    assert status.index("Download public edition") < status.index("Download recipient edition")
+    assert "Send it only to the recipient" in status
+
+
+def test_stored_answer_and_withdrawal_reason_lose_a_name_that_is_removed_later(issued):
+    scenario, text = issued.scenario, "Company 2, Inc. has settled."
+    inquiry = db.run(service.raise_inquiry, issued.member(0), campaign_id=scenario.campaign_id, text="News?")
+    db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer=text)
+    issued.run(letters.publish_issue)
+    issued.run(letters.withdraw_issue, reason=text)
+    issued.run(supplements.withdraw_name, issued.member(2))
+    assert db.read(service.get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer is None
+    assert db.fetch(letters.get_public_letter, issued.letter.reference).issue.end_reason is None
+
+
+def test_reasons_that_members_are_emailed_cannot_name_a_company(database, make_scenario):
+    install_withheld_search()
+    scenario, text = make_scenario(6, officers=1), "Company 1, Inc. asked for this."
+    round_id = scenario.open().id
+    for use_case, arguments in (
+        (extend_round, {"deadline": DEADLINE + timedelta(days=1), "shown": DEADLINE}),
+    ):
+        with pytest.raises(ValidationError, check=names_company):
+            db.run(use_case, scenario.staff, round_id=round_id, reason=text, **arguments)
+    with pytest.raises(ValidationError, check=names_company):
+        scenario.publish(text, lambda _code, source: source + "\n\nMore.")
