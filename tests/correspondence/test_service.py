@@ -184,7 +184,7 @@ def test_response_updates_demand_status_and_is_logged(database) -> None:
         (A.partly, False),
         (A.refused, False),
     ]
-    assert after.responses[0].file == PROOF
+    assert overview(scenario, scenario.staff, late).issues[0].responses[0].file == PROOF
     (entry,) = read_log()
     assert entry == (
         "correspondence:response:recorded",

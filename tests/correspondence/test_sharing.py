@@ -16,6 +16,7 @@ from portal.evidence import service as evidence
 from portal.hooks import install_withheld_search
 from portal.letters import service as letters
 from portal.letters import supplements
+from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.extension import extend_round
 from tests.application.small_app import client_of, submit
 from tests.signoffs.scenario import AT, DEADLINE
@@ -62,7 +63,7 @@ def test_company_that_declined_sees_no_correspondence(issued):
     reply = record_reply(issued, "No.")
     issued.start_supplement()
     issued.scenario.open("1")
-    issued.scenario.sign(3, "decline")
+    issued.scenario.sign(3, "decline", reason="No.")
     (view,) = db.read(
         service.get_correspondence, issued.member(3), campaign_id=issued.scenario.campaign_id
     ).issues
@@ -125,6 +126,7 @@ def test_reasons_that_members_are_emailed_cannot_name_a_company(database, make_s
     round_id = scenario.open().id
     for use_case, arguments in (
         (extend_round, {"deadline": DEADLINE + timedelta(days=1), "shown": DEADLINE}),
+        (signoffs.cancel_round, {}),
     ):
         with pytest.raises(ValidationError, check=names_company):
             db.run(use_case, scenario.staff, round_id=round_id, reason=text, **arguments)

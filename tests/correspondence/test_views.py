@@ -80,6 +80,8 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     assert "Delivery confirmed" in text
     assert "123-456" in text
     assert "by Hanako" not in text
+    assert signer.get(f"{delivery}/proof").status_code == 404
+    submit(staff, f"{url}/sight", on=url, sight="files")
     proof = signer.get(f"{delivery}/proof")
     assert proof.data == "受領".encode()
     assert proof.headers["Content-Disposition"].startswith("attachment")

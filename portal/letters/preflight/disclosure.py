@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage, msg, multilingual_message
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.disclosure import Disclosure, Effect, find_disclosures
 from portal.letters.record.schema import ScheduledWork, iter_blocks
@@ -27,6 +27,14 @@ def check_disclosure(
 
     Until the answers are final, anyone may stay unnamed, so every mention is a warning.
     """
+    for names, term in full.get("redacted", {}).get("entries", ()):
+        message = msg(
+            "The signer’s details or location of %(company)s mention %(name)s, which is not named publicly, "
+            "so the letter omits them.",
+            company=multilingual_message(names),
+            name=term,
+        )
+        yield Finding("mention", message)
     reported = set()
     supporter_ids = {supporter["member"] for supporter in list_supporters(full)}
     for mention in find_disclosures(full, works, hide_all=not is_final):

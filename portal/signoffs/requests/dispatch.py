@@ -15,6 +15,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LANGUAGES, msg
@@ -290,6 +291,9 @@ def _build_requests(
 ) -> list[SignatureRequest]:
     """Validate the input and return unsaved requests. An account's own language takes precedence."""
     default_language, rows = members.get_association(session).language, []
+    reader_id = invitees[0].member_id if len(invitees) == 1 else None
+    if act.is_staff:
+        require_shareable(session, mailing.stage.campaign_id, "message", mailing.message, reader_id)
     for invitee in invitees:
         person = _validate(session, invitee, mailing.message)
         candidates = (person and person.language, invitee.language, default_language)

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
@@ -101,6 +102,7 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
         raise ValidationError(
             [FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))]
         )
+    require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason)
     return _mark_cancelled(session, act, row, reason)
 
 

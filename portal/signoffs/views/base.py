@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from flask import Blueprint
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import is_withheld
 from portal.core.actor import Actor
 from portal.core.assurance import ASSURANCE_LABELS
 from portal.core.errors import FieldError
@@ -29,6 +32,7 @@ from portal.signoffs.quorum.page_wording import reword_rule
 from portal.signoffs.receipts.labels import CONSENT_LABELS, CONSENT_VALUE_LABELS
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
 from portal.signoffs.rounds.frame import describe_signatory_order, get_assurance, has_schedule
+from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.signoffs.seat_check import needs_second_person
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
@@ -67,7 +71,17 @@ def signed_revision(letter_id: str) -> str | None:
 def extensions_of(round_id: str) -> tuple[DeadlineExtension, ...]:
     """Return a round's deadline extensions, which are visible to anyone who can see the round."""
     by_round = db.fetch(service.get_deadline_extensions, [round_id])
-    return by_round.get(round_id, ())
+    return tuple(
+        db.read(_hide_withheld_reason, current_actor(), round_id, change)
+        for change in by_round.get(round_id, ())
+    )
+
+
+def _hide_withheld_reason(
+    session: Session, act: Actor, round_id: str, change: DeadlineExtension
+) -> DeadlineExtension:
+    campaign_id = build_round_view(session, get_round_row(session, round_id)).campaign_id
+    return replace(change, reason="") if is_withheld(session, act, campaign_id, change.reason) else change
 
 
 @bp.app_template_global()

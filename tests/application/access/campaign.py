@@ -462,6 +462,13 @@ def _add_correspondence(
             db.run(
                 correspondence.confirm_delivery, staff, delivery_id=delivery.id, at=staff.at, proof=receipt
             )
+    campaign_id = db.read(correspondence.get_correspondence_issue, staff, issue_id=issue_id).campaign_id
+    db.run(
+        correspondence.set_member_access,
+        staff,
+        campaign_id=campaign_id,
+        sight=correspondence.MemberAccess.files,
+    )
     demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
     response = db.run(
         correspondence.record_response,

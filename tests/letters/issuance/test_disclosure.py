@@ -16,6 +16,7 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance import snapshot
+from portal.letters.preflight.disclosure import check_disclosure
 from portal.letters.record.editions import project_record
 from portal.letters.record.omissions import add_omissions
 from portal.letters.record.schema import EditionKind
@@ -26,6 +27,7 @@ from portal.signoffs.rounds import closing
 from portal.works import service as works
 from tests.application.small_app import client_of, small_app
 from tests.conftest import make_actor
+from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
 
 HIDDEN = {**CONSENTS, "naming": "unnamed", "listing": "withheld"}
@@ -164,10 +166,13 @@ def test_printed_title_that_names_a_hidden_company_is_omitted(campaign):
     add_omissions(record, listed, {})
     kept = [entry["consent"] for entry in record["signatories"]["named"] if "signer" in entry]
     assert kept == ["unnamed"]  # Company 1 may name itself.
+    (finding,) = check_disclosure(record, listed, is_final=True)
+    assert "mention Company 1, Inc." in str(finding.message)
 
 
 @pytest.mark.integration
 def test_follow_up_cannot_name_a_supporter_that_the_first_letter_withholds(campaign):
+    configure(assurance="standard")
     campaign.vote()
     campaign.scenario.support("Tidewater Guild", naming=Naming.unnamed)
     text = document_from_json(campaign.issue().editions[0].projection)

@@ -135,7 +135,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     page = site.get(officer, f"/rounds/{round_id}")
     for expected in (
         "Countersign",
-        "Preview letter (PDF)",
+        "Preview recipient edition (PDF, confidential)",
         "2 of 3 signed",
         "Officer 0, President",
         "株式会社第0社",
