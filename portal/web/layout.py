@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import lru_cache
 from hashlib import sha256
@@ -22,7 +23,13 @@ from portal.web import assets
 from portal.web.access import public
 from portal.web.components import styleguide
 from portal.web.components.shortcuts import list_shortcuts
-from portal.web.context import current_actor, current_language, current_user_may, get_signed_in_user
+from portal.web.context import (
+    current_actor,
+    current_language,
+    current_user_may,
+    get_signed_in_user,
+    override_language,
+)
 from portal.web.csrf import sets_preference
 from portal.web.form_recovery import get_return_path
 from portal.web.forms import render_seat_field
@@ -81,12 +88,24 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
 @sets_preference
 def switch() -> ResponseReturnValue:
     """Switch the language. The choice is saved in the user's account, or in the session if anonymous."""
-    language = request.form.get("language", "")
+    _save_language(request.form.get("language", ""))
+    return redirect(validate_local_path(request.form.get("next")) or url_for("desk.home"), 303)
+
+
+@contextmanager
+def apply_posted_language() -> Iterator[None]:
+    """Switch the language, if the header's button sent the page's own form so that its input is kept."""
+    language = request.form.get("language", "") if "edit" in request.args else ""
+    _save_language(language)
+    with override_language(language) if language in LANGUAGES else nullcontext():
+        yield
+
+
+def _save_language(language: str) -> None:
     if language in LANGUAGES and current_user.is_authenticated:
         get_hooks().save_language(current_actor(), language)
     elif language in LANGUAGES:
         session["language"] = language
-    return redirect(validate_local_path(request.form.get("next")) or url_for("desk.home"), 303)
 
 
 def select_locale() -> str:

@@ -55,7 +55,10 @@ def test_sign_button_is_visible_on_phone_and_signs_without_javascript(
         expect(page.get_by_label("Name us publicly")).to_be_focused()
         expect(page.get_by_label("Do not name us")).to_be_in_viewport()
         page.get_by_label("Do not name us").check()
-        button.click()
+        page.get_by_role("banner").get_by_role("button", name="日本語").click()
+        page.get_by_role("banner").get_by_role("button", name="English").click()
+        expect(page.get_by_label("Do not name us")).to_be_checked()
+        page.get_by_label("Your job title").press("Enter")  # This must sign, not switch the language.
         enter_code(page, "Confirm and sign")
         page.get_by_text("This is your receipt.").wait_for()
 

@@ -7,7 +7,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import ValidationError
+from portal.core.errors import Conflict, ValidationError
 from portal.drafting.imports.reader import import_text
 from portal.letters.issuance.snapshot import build_round_record
 from portal.members import service as members
@@ -15,15 +15,17 @@ from portal.sending import service as sending
 from portal.signoffs import consents
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.entry import parse_latin_name, wants_latin_name
-from portal.signoffs.preconditions import validate_answer_content
+from portal.signoffs.preconditions import get_current_digests, validate_answer_content
 from portal.signoffs.rounds import closing
 from portal.signoffs.rounds.frame import list_issuer_ids
+from portal.signoffs.supporters import accept_as_member
 from portal.works.forms import WorkForm
 from tests.sending.conftest import LETTER
 from tests.sending.test_link_stages import JANE, YAMADA, Visitor, read_mail, revise
 from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
 from tests.sending.test_terms import list_rounds, reopen_review
 from tests.signoffs.rounds.test_opening import read_review_form
+from tests.signoffs.scenario import make_answer
 from tests.support.sessions import restore_step_up
 
 AOZORA = "new-青空"
@@ -117,6 +119,15 @@ def test_joint_issuer_gets_no_code_for_an_approval_without_its_public_name(offic
     assert (jane.status, list_choices(jane, "naming", "[@checked]")) == (422, [])
 
 
+def test_joint_issuer_has_its_only_option_selected_and_cannot_sign_as_a_supporter(office, visit):
+    member_id = office.members["Acme, Inc."]
+    view = office.send(issuers=[member_id])
+    assert list_choices(visit(), "naming", "[@checked]") == ["public"]
+    answer = make_answer("Acme", get_current_digests(view, None))
+    with pytest.raises(Conflict, match="its own link"):
+        db.run(accept_as_member, office.staff, round_id=view.id, member_id=member_id, answer=answer)
+
+
 def test_company_that_was_unnamed_must_opt_in_as_joint_issuer(app, office, visit):
     office.send()
     sign(visit(), naming="unnamed")
@@ -125,7 +136,7 @@ def test_company_that_was_unnamed_must_opt_in_as_joint_issuer(app, office, visit
     jane = sign(visit())
     assert "chose differently last time" in jane.text
     assert (list_choices(jane, "naming"), list_choices(jane, "naming", "[@checked]")) == (["public"], [])
-    assert jane.press("Confirm and sign").status == 422
+    assert jane.press("Confirm and sign", naming=None).status == 422
     assert list_signatories(app, office) == []
     jane.press("Approve and sign", naming="public")
     (entry,) = list_signatories(app, office)
@@ -219,7 +230,7 @@ def test_works_forms_of_a_statement_offer_no_recipient_only_listing(office, visi
     )
     jane = visit()
     assert list_choices(jane, "listing") == ["same", "public", "withheld"]
-    jane.start_session().follow("Upload your works list")
+    jane.start_session().press("Upload your works list")
     jane.press("Upload", file=(io.BytesIO(b"Title,Listing\nPaper Moon,recipients only"), "works.csv"))
     assert "Withheld" in jane.text
     assert "Recipients only" not in jane.text

@@ -25,7 +25,7 @@ from tests.application.html_checks import ValidatingClient
 from tests.sending.conftest import LETTER, LINES
 from tests.signoffs.requests.helpers import anonymous_actor, configure
 from tests.support.sessions import restore_step_up
-from tests.support.signing import choose_naming
+from tests.support.signing import read_submission
 
 JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
 
@@ -68,11 +68,8 @@ class Visitor:
 
     def press(self, label, **fields):
         button, *_ = self.page.xpath("//main//button[contains(., $label)]", label=label)
-        form = next(button.iterancestors("form"))
-        action = button.get("formaction") or form.action or self.path
-        return self._show(
-            self.client.post(action, data=choose_naming(form) | fields, follow_redirects=True)
-        )
+        action, values = read_submission(button)
+        return self._show(self.client.post(action or self.path, data=values | fields, follow_redirects=True))
 
     def enter_code(self, label="Continue"):
         return self.press(label, email_code=find_last(self.address, r"(?m)^\s*(\d{6})\s*$"))
@@ -195,7 +192,7 @@ def test_draft_link_without_a_code_reveals_neither_list_nor_comments(app, letter
 
 def test_works_delegate_page_hides_company_answer_and_signing(app, letter):
     jane = go_to_stage(app, letter, "vote")
-    jane.open(jane.link).follow("Upload your works list").follow("Ask a colleague to upload the list")
+    jane.open(jane.link).press("Upload your works list").follow("Ask a colleague to upload the list")
     jane.press("Send request", name="Ren Oda", email="ren@acme.example")
     ren = Visitor(app, "ren@acme.example").press("Upload your works list").enter_code().upload()
     assert "Thank you, you have finished" in ren.text

@@ -20,12 +20,16 @@ from portal.notifications.models import Message
 from portal.privacy import erasure
 from portal.privacy.purge import has_expired_data, purge_expired_data
 from portal.sending.sign_on import requests, review
+from portal.sending.sign_on.review import accept_requests
+from portal.signoffs.answers.history import get_last_consents
 from portal.signoffs.requests import codes
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.sign_on.models import SignOnRequest
+from portal.signoffs.supporters import list_supporters
 from tests.application.html_checks import ValidatingClient
 from tests.signoffs.requests.helpers import anonymous_actor
+from tests.signoffs.views.browsing import Page
 
 DETAILS = {
     "organisation": "Tide & <Quay> Trust",
@@ -232,6 +236,37 @@ def test_unconfirmed_requests_expire_after_a_day_and_rejected_ones_after_retenti
         assert remaining == 3 or db.read(has_expired_data, act)
         db.run(purge_expired_data, act)
         assert list_states(office) == ["pending", "rejected", "unconfirmed"][:remaining]
+
+
+def test_form_preselects_no_naming_and_keeps_input_when_language_changes(office, visitor):
+    page = Page(visitor.client, visitor.response)
+    assert page.value("naming") is None
+    typed = DETAILS | {"naming": "unnamed"}
+    page = page.press("日本語", **typed)
+    assert {name: page.value(name) for name in typed} == typed
+    assert (page.html.get("lang"), list_states(office)) == ("ja", [])
+
+
+def test_naming_choice_of_lapsed_request_limits_the_next_one(app, office, path, visitor):
+    visitor.ask(naming="unnamed")
+    visitor.confirm()
+    office.edit("keep", "never raise")
+    view = office.send(note="Stronger.")
+    again = Visitor(app, path)
+    again.ask()
+    again.confirm()
+    ids = office.column("SELECT id FROM sign_on_request")
+    db.run(accept_requests, office.staff, letter_id=office.letter.id, request_ids=ids)
+    (supporter,) = db.read(list_supporters, office.staff, round_id=view.id)
+    assert supporter.signoff.consents.naming == "unnamed"
+
+
+def test_member_is_offered_the_choice_that_its_signer_made_through_the_link(office, visitor):
+    visitor.ask(email="jane@acme.example", naming="unnamed")
+    lookup = (get_last_consents, office.letter.id, office.members["Acme, Inc."])
+    assert db.fetch(*lookup) is None  # Anyone can type an address.
+    visitor.confirm()
+    assert db.fetch(*lookup) == {"naming": "unnamed"}
 
 
 def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app, office, path, visitor):

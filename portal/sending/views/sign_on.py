@@ -27,13 +27,14 @@ from portal.sending.views.base import bp
 from portal.signoffs.forms.answers import restrict_consent_choices
 from portal.signoffs.forms.links import LinkForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
-from portal.signoffs.views.answers import choose_text_language
+from portal.signoffs.views.answers import choose_text_language, wants_to_edit
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
 from portal.web.access import public
 from portal.web.context import current_actor
 from portal.web.csrf import needs_emailed_code
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
+from portal.web.layout import apply_posted_language
 from portal.web.responses import add_retry_after
 
 _TEXT_FIELDS: Final = ("organisation", "location", "name", "title")
@@ -106,7 +107,7 @@ def sign_on(token: str) -> ResponseReturnValue:
     act, form = current_actor(), _SignOnForm()
     page = db.read(requests.load_page, act, token=token)
     action = request.form.get("do", "confirm" if "email_code" in request.form else "submit")
-    if request.method == "GET" or action == "change" or not form.validate():
+    if request.method == "GET" or wants_to_edit(form) or not form.validate():
         return _render_form(page, form)
     request_token = form.request_token.data or ""
     try:
@@ -127,6 +128,7 @@ def sign_on(token: str) -> ResponseReturnValue:
     return _render_code(page, form)
 
 
+@apply_posted_language()
 def _render_form(
     page: requests.SignOnPage, form: _SignOnForm, problems: tuple[FieldError, ...] = ()
 ) -> tuple[str, int]:

@@ -50,11 +50,14 @@ from portal.signoffs.preconditions import (
     get_withdrawal_effect,
 )
 from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
+from portal.web.layout import apply_posted_language
+from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_and_redirect
 from portal.web.submissions.guard import has_own_key
 
@@ -72,6 +75,8 @@ def sign(round_id: str) -> ResponseReturnValue:
     act, form = current_actor(), SignoffForm().bind_to(round_id)
     if act.grant is not None and act.grant.for_works:
         return redirect(url_for("signoffs.letter", letter_id=act.grant.letter_id), 303)
+    if target := validate_local_path(request.form.get("detour")):
+        return keep_answer(round_id, form) or redirect(target, 303)
     if form.validate_on_submit() and not wants_to_edit(form):
         return process_answer(act, round_id, form)
     page = db.read(load_signing_page, act, source=round_id)
@@ -88,7 +93,21 @@ def wants_to_edit(form: SignoffForm) -> bool:
     if request.form.get("do") == "decline":
         form.decision.data = Decision.decline.value
         return not (form.reason.data or "").strip()
-    return request.form.get("do") == "change"
+    return request.form.get("do") == "change" or "edit" in request.args or "detour" in request.form
+
+
+def keep_answer(round_id: str, form: SignoffForm) -> ResponseReturnValue | None:
+    """Keep any posted answer for the signer's return. If it is too long, return its page with an error."""
+    if not form.decision.raw_data:
+        return None
+    page = db.read(load_signing_page, current_actor(), source=round_id)
+    if unsent_answers.save_answer(page, form):
+        return None
+    message = msg(
+        "Your text is too long to keep while you are on another page. Copy it elsewhere and clear the field, "
+        "then try again."
+    )
+    return render_signing_page(page, form, (FieldError("", message),))
 
 
 def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseReturnValue:
@@ -96,6 +115,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
     try:
         if request.form.get("do") == "prepare":
             db.run(service.prepare_answer, act, round_id=round_id, **form.answer())
+            unsent_answers.discard_answer(act.member_id)
             notice = msg("Answer prepared. Your company’s signers will be notified.")
             return flash_and_redirect(notice, "signoffs.sign", round_id=round_id)
         receipt = db.run(
@@ -111,6 +131,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
         )
     except PortalError as error:
         return _render_unrecorded(act, round_id, form, error)
+    unsent_answers.discard_answer(act.member_id)
     message = msg("Your answer has been recorded. This is your receipt.")
     return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
 
@@ -151,6 +172,7 @@ def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturn
     )
 
 
+@apply_posted_language()
 def render_signing_page(
     page: SigningPage, form: SignoffForm, problems: tuple[FieldError, ...] = (), **link: str | None
 ) -> ResponseReturnValue:
@@ -162,12 +184,10 @@ def render_signing_page(
     language = choose_text_language(page.document)
     form.bind_to(page.round.id)
     form.section.choices = list(page.document.get_section_titles(language).items())
+    is_edited = request.method == "POST"
     if not form.decision.raw_data and not form.decision.data:
-        previous = own.context.last_consents if own else None
-        form.preselect(previous)
-        form.earlier.data = digest_earlier(previous)
-        if own and own.context.prepared:
-            form.fill(own.context.prepared.content)
+        _preselect(page, form)
+        is_edited |= unsent_answers.restore_answer(page, form)
     if own is None:
         form.earlier.data = UNSEEN
     if not page.is_title_optional:
@@ -185,11 +205,22 @@ def render_signing_page(
         form=form,
         problems=problems,
         code=language,
+        is_edited=is_edited,
         asks_title=own is None or act.grant is not None,
         delegates=own is not None and can_delegate(act, page.round),
         **link,
     )
     return html, 422 if problems or form.errors else 200
+
+
+def _preselect(page: SigningPage, form: SignoffForm) -> None:
+    """Select a prepared answer, or else the company's last choices. A link without a code knows neither."""
+    previous = page.own.context.last_consents if page.own else None
+    form.preselect(previous)
+    form.earlier.data = digest_earlier(previous)
+    if page.own and page.own.context.prepared:
+        form.fill(page.own.context.prepared.content)
+        form.earlier.data = digest_earlier(None)  # The signer must confirm a colleague's wider choice.
 
 
 def _prefill_title(page: SigningPage, form: SignoffForm) -> None:
@@ -253,6 +284,8 @@ def can_delegate(act: Actor, view: RoundView) -> bool:
 @route(bp, "/rounds/<round_id>/comment", Permission.comment_write, methods=("POST",))
 def comment(round_id: str) -> ResponseReturnValue:
     """Open the letter for comments. Commenting implies taking part in the campaign."""
+    if response := keep_answer(round_id, SignoffForm()):
+        return response
     try:
         view = db.run(participation.take_part, current_actor(), round_id=round_id)
     except (Conflict, StaleDataError, NotFound):

@@ -21,6 +21,7 @@ from portal.signoffs.forms.links import CodeForm
 from portal.signoffs.requests import codes, grants, links, scope
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.dto import LinkView
+from portal.signoffs.views.unsent_answers import UNSENT_ANSWERS_KEY
 from portal.web import code_sessions
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.web.code_sessions import StoredSession
@@ -75,7 +76,10 @@ def sign_in_with_code(token: str, code: str, link: LinkView | None = None) -> No
     link = link or db.read(links.open_link, act, token=token)
     stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
     others = [entry for entry in stored if entry.request_id != link.id][: code_sessions.MAX_CODE_SESSIONS - 1]
+    unsent = cookie.get(UNSENT_ANSWERS_KEY)
     start_browser_session(grant, keep=others)
+    if unsent:
+        cookie[UNSENT_ANSWERS_KEY] = unsent
     current = StoredSession(grant.token, token, link.id, link.member_id, link.campaign_id, link.letter_id)
     code_sessions.store([current, *others])
     if stored and csrf_secret:  # The browser's first code replaced it, and the other tabs' forms now use it.

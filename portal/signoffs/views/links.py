@@ -26,7 +26,13 @@ from portal.signoffs.forms.links import LinkForm, LinkTask
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views import drafts, link_auth
-from portal.signoffs.views.answers import comment, process_answer, render_signing_page, wants_to_edit
+from portal.signoffs.views.answers import (
+    comment,
+    keep_answer,
+    process_answer,
+    render_signing_page,
+    wants_to_edit,
+)
 from portal.signoffs.views.base import bp
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
@@ -95,7 +101,7 @@ def _continue_signed_in(link_view: LinkView, form: LinkForm) -> ResponseReturnVa
     if form.task.data == LinkTask.comment:
         return comment(round_id)
     if form.task.data != LinkTask.sign:
-        return _redirect_to_task(link_view, LinkTask(form.task.data))
+        return keep_answer(round_id, form) or _redirect_to_task(link_view, LinkTask(form.task.data))
     if wants_to_edit(form) or not form.validate() or request.form.get("do") == "resend":
         return render_signing_page(db.read(load_signing_page, act, source=round_id), form)
     return process_answer(act, round_id, form)
@@ -145,7 +151,7 @@ def _render_if_unready(link_view: LinkView, token: str, form: LinkForm) -> Respo
 def _render_letter(
     link_view: LinkView, token: str, form: LinkForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    if form.task.data != LinkTask.sign:  # Such a form holds no answer.
+    if form.task.data != LinkTask.sign and not form.decision.raw_data:  # Such a form holds no answer.
         form = LinkForm(formdata=None)
     form.letter.data = link_view.letter_id
     form.key.data = None  # A link cannot tell whether the key has been used for another answer.

@@ -75,7 +75,10 @@ def test_company_that_signed_is_linked_to_changes_since_signing(
         in signer.get(f"/campaigns/{scenario.campaign_id}/steps").text
     )
     scenario.open(deadline=datetime.now(UTC) + timedelta(days=7))  # The page shows changes while it is open.
-    assert f'href="{url}">View full comparison' in signer.get(f"/rounds/{scenario.round.id}/sign").text
+    assert (
+        f'value="{url}" formnovalidate>View full comparison'
+        in signer.get(f"/rounds/{scenario.round.id}/sign").text
+    )
     notes = text_of(page(signer.get(url).text))
     assert "Another deadline." in notes
     assert "A word." in notes

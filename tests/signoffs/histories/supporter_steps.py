@@ -169,6 +169,13 @@ class SupporterRules(BaseCampaignMachine):
             if self.is_in_force:
                 self.countersign_and_add(one)
 
+    def narrow_answer(self, content: AnswerContent, who: int) -> AnswerContent:
+        """Limit a sign-on answer to the member's last approval in any round."""
+        answers = [signoff.content for vote in self.model.votes for signoff in vote.acts.get(who, [])]
+        last = next((answer for answer in reversed(answers) if answer.naming), content)
+        naming = max(content.naming, last.naming, key=("public", "addressee", "unnamed").index)
+        return replace(content, naming=naming, corrections=content.corrections and last.corrections)
+
     def accept_as_member(self, one: Applicant, who: int) -> None:
         vote = self.model.votes[-1]
         is_rejected = (
@@ -183,7 +190,8 @@ class SupporterRules(BaseCampaignMachine):
             request_id=one.id,
             member_id=self.member(who),
         ):
-            one.state, vote.acts[who] = "member", [replace(one.signoff, at=self.model.now)]
+            content = self.narrow_answer(one.signoff.content, who)
+            one.state, vote.acts[who] = "member", [replace(one.signoff, content=content, at=self.model.now)]
             row = self.select(Signoff, round_id=self.round_ids[-1], member_id=self.member(who))
             self.placed.setdefault(one.vote, []).append((who, row.key, row.digest))
 

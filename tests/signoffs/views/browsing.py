@@ -3,7 +3,7 @@
 import lxml.html
 
 from tests.signoffs.views.test_links import EMAIL, Signer, read_secrets
-from tests.support.signing import choose_naming
+from tests.support.signing import read_submission
 
 
 class Page:
@@ -21,17 +21,10 @@ class Page:
 
     def press(self, label, headers=None, **typed):
         """Fill in the button's form and press it. A value of None clears a checkbox."""
-        (button,) = self.html.xpath("//button[normalize-space(.)=$label]", label=label)
-        form = next(button.iterancestors("form"))
-        button_field = {button.get("name"): button.get("value")} if button.get("name") else {}
-        data = {
-            name: value
-            for name, value in (choose_naming(form) | button_field | typed).items()
-            if value is not None
-        }
-        response = self.client.post(
-            form.action or self.path, data=data, headers=headers, follow_redirects=True
-        )
+        button, *_ = self.html.xpath("//button[normalize-space(.)=$label]", label=label)
+        action, values = read_submission(button)
+        data = {name: value for name, value in (values | typed).items() if value is not None}
+        response = self.client.post(action or self.path, data=data, headers=headers, follow_redirects=True)
         return Page(self.client, response)
 
     def enter_code(self, label="Confirm and sign", email=EMAIL):

@@ -154,9 +154,11 @@ def test_stale_csrf_token_over_https_needs_origin_header(site, round_id):
 def test_tab_opened_before_the_first_code_can_switch_language(site, round_id):
     request_signer(site, round_id)
     link = open_link(site)
+    other_tab = link.open("/verify")
     start_session(link)
     for headers in ({"Origin": "http://elsewhere.example"}, {}):
-        assert link.press("日本語", headers=headers).status == 400
+        assert other_tab.press("日本語", headers=headers).status == 400
+    assert other_tab.press("日本語", headers={"Origin": "http://localhost"}).status == 200
     switched = link.press("日本語", headers={"Origin": "http://localhost"})
     assert (switched.status, switched.html.get("lang")) == (200, "ja")
 

@@ -106,6 +106,22 @@ def test_stale_form_does_not_widen_colleagues_narrower_consent(site, round_id):
     assert (answer.sequence, answer.consents.naming) == (2, "unnamed")
 
 
+def test_signer_confirms_wider_choice_in_prepared_answer(site, round_id):
+    path, client = f"/rounds/{round_id}/sign", site.client(site.member(0))
+    site.post(site.member(0), path, **SIGN | {"naming": "unnamed"})
+    site.post(site.member(0), path, **SIGN, do="prepare")
+    page = Page(client, client.get(path)).press("Approve and sign")
+    assert "Your company’s last choice: Do not name us" in page.text
+    assert page.value("naming") == get_answer(site, round_id).consents.naming == "unnamed"
+
+
+def test_offline_answer_form_shows_staff_the_earlier_choice(site, round_id):
+    site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": "unnamed"})
+    client = site.client(site.scenario.staff)
+    page = Page(client, client.get(f"/rounds/{revise(site, round_id)}/heard/{site.scenario.member_ids[0]}"))
+    assert "The company’s earlier choice Name disclosure Do not name us" in page.text
+
+
 def test_voided_approval_does_not_widen_earlier_naming_choice(site, round_id):
     for naming in ("unnamed", "public"):
         site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": naming})

@@ -1,0 +1,73 @@
+"""Keep an unsent answer in the browser's cookie while its signer is on another page, such as an upload."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from flask import current_app
+from flask import session as cookie
+from flask.sessions import SecureCookieSessionInterface
+
+from portal.signoffs.answers.confirmation import UNSEEN, digest_earlier
+from portal.signoffs.answers.signing_page import SigningPage
+from portal.signoffs.forms.answers import LIKE_NAMING, SignoffForm
+
+UNSENT_ANSWERS_KEY: Final = "unsent_answers"
+_MAX_COOKIE_BYTES: Final = 3_400
+"""A browser drops a cookie of more than 4,096 bytes. The rest is for messages and another code session."""
+_FIELDS: Final = (
+    "decision",
+    "title",
+    "latin_name",
+    "naming",
+    "listing",
+    "corrections",
+    "reservation",
+    "reason",
+)
+_DEFAULTS: Final = {"decision": "approve", "listing": LIKE_NAMING, "corrections": True}
+
+
+def save_answer(page: SigningPage, form: SignoffForm) -> bool:
+    """Keep what was entered. Return False, and keep nothing, if the cookie cannot hold it."""
+    names = (*_FIELDS, "section") if form.decision.data == "approve_with_reservation" else _FIELDS
+    values = {name: form[name].data for name in names if form[name].data not in (None, "")}
+    if not form.naming.data:  # Untouched defaults must not replace the company's earlier choices.
+        values = {name: value for name, value in values.items() if value != _DEFAULTS.get(name)}
+    answer = {"for": _identify(page), "earlier": form.earlier.data, "values": values}
+    change = {UNSENT_ANSWERS_KEY: _load() | {page.line.member_id: answer}}
+    serializer = SecureCookieSessionInterface().get_signing_serializer(current_app)
+    if serializer is None or len(serializer.dumps({**cookie, **change})) > _MAX_COOKIE_BYTES:
+        return False
+    cookie.update(change)
+    return True
+
+
+def restore_answer(page: SigningPage, form: SignoffForm) -> bool:
+    """Put what was kept into a new form. Return True if that changes its decision or consents."""
+    saved, before = _load().get(page.line.member_id), form.answer()
+    if saved is None or saved["for"] != _identify(page):
+        return False
+    for name, value in saved["values"].items():
+        form[name].data = value
+    # The choices were made without knowing any later ones, so a wider choice still needs confirmation.
+    if is_changed := form.answer() != before:
+        form.earlier.data = (
+            digest_earlier(None) if saved["earlier"] in (UNSEEN, None, "") else saved["earlier"]
+        )
+    return is_changed
+
+
+def discard_answer(member_id: str | None) -> None:
+    """Delete what was kept for a company, once its answer has been sent."""
+    if member_id in (answers := _load()):
+        cookie[UNSENT_ANSWERS_KEY] = {key: answer for key, answer in answers.items() if key != member_id}
+
+
+def _load() -> dict[str, Any]:
+    return dict(cookie.get(UNSENT_ANSWERS_KEY, {}))
+
+
+def _identify(page: SigningPage) -> list[str]:
+    """Return the letter and the signer, so that a successor at the same computer starts with a new form."""
+    return [page.round.letter_id, page.request.name if page.request else ""]

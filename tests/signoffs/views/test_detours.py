@@ -1,0 +1,76 @@
+"""What a signer has entered survives a visit to another page, without JavaScript."""
+
+import io
+import random
+
+import pytest
+
+from tests.signoffs.views import test_links
+from tests.signoffs.views.browsing import open_link, sign
+from tests.signoffs.views.test_code_sessions import expire_sessions, start_session
+from tests.signoffs.views.test_links import read_secrets, request_signer
+from tests.signoffs.views.test_signing_page import get_answer
+
+site, round_id = test_links.site, test_links.round_id  # the fixtures
+TYPED = {"title": "Director", "naming": "unnamed", "listing": "withheld", "corrections": None}
+
+
+@pytest.fixture
+def link(site, round_id):
+    request_signer(site, round_id)
+    return open_link(site)
+
+
+def read_input(page):
+    return {name: page.value(name) for name in TYPED}
+
+
+def press_primary(page, **typed):
+    return page.press(page.html.xpath("//main//button[@class='btn']")[0].text_content().strip(), **typed)
+
+
+def test_input_survives_upload_and_is_discarded_once_sent(site, round_id, link):
+    page = link.press("Upload your works list", **TYPED).press("Send a new code").enter_code("Continue")
+    page = press_primary(page, file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
+    page = press_primary(page)
+    assert read_input(page) == TYPED
+    page.press("Approve and sign", naming="addressee")
+    assert get_answer(site, round_id).works == 1
+    assert page.open(page.path).value("naming") == "addressee"
+
+
+def test_input_survives_each_detour_of_a_session_and_a_new_code(site, round_id, link):
+    page = start_session(link)
+    for label in ("Upload your works list", "Comment on the letter", "Ask someone else to sign"):
+        other = page.press(label, **(typed := TYPED | {"title": label}))
+        assert (other.status, other.path == page.path) == (200, False)
+        assert read_input(page.open(page.path)) == typed
+    expire_sessions(site)
+    page.open(other.path).press("Send a new code").enter_code("Continue")
+    assert read_input(page.open(page.path)) == typed
+    assert get_answer(site, round_id) is None
+
+
+def test_input_survives_change_of_language_and_is_not_sent(site, round_id, link):
+    page = link.press("日本語", **TYPED)
+    assert (page.html.get("lang"), read_input(page)) == ("ja", TYPED)
+    page.html.find(".//header").drop_tree()  # Its button has the same label as the letter's.
+    page = page.press("English")
+    assert (page.html.xpath("//article/@lang"), read_input(page)) == (["en"], TYPED)
+    assert not read_secrets("signoffs/code")
+    page = start_session(page.press("English")).press("日本語", title="Chair")
+    assert (page.value("title"), get_answer(site, round_id)) == ("Chair", None)
+
+
+def test_detour_does_not_widen_earlier_choice(site, link):
+    sign(link, **TYPED)
+    assert read_input(start_session(open_link(site))) == TYPED
+    page = open_link(site).press("View your company’s answer", naming="public").enter_code("Continue")
+    assert "chose differently last time" in page.press("Approve and sign").text
+
+
+def test_text_that_the_cookie_cannot_hold_stays_on_the_page(link):
+    text = "".join(map(chr, random.Random(0).sample(range(0x4E00, 0x9FA0), 2_000)))
+    page = link.press("Upload your works list", decision="decline", reason=text).enter_code("Continue")
+    assert (page.status, page.value("reason").strip()) == (422, text)
+    assert "too long to keep" in page.text
