@@ -234,7 +234,7 @@ def accept_as_member(
     line = session.get_one(RollEntry, (round_id, member_id))
     signer, signoff = _describe_answer(session, act, signed_view, line, answer, request["id"])
     receipt = record_signoff(session, signer, signoff)
-    if any(not row.for_works for row in dispatch.lock_current(session, view.letter_id, [member_id])):
+    if dispatch.has_signer(session, view.campaign_id, member_id):
         return AcceptedAnswer(member_id, receipt.signoff.id, None)
     db.bulk_insert(session, SignatureRequest.__table__, [request])
     return AcceptedAnswer(member_id, receipt.signoff.id, request["id"])

@@ -1,5 +1,7 @@
 """Staff review sign-on requests on Status and through the API."""
 
+import csv
+import io
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import timedelta
@@ -8,11 +10,15 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.api import exports as table_exports
 from portal.api.rest.schemas import Paging
 from portal.api.v1 import sign_on as api
 from portal.core.errors import Conflict, Forbidden
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.dashboard import exports
+from portal.dashboard.signers import list_signers
+from portal.letters.preflight.service import check_round
 from portal.members import service as members
 from portal.members.registry.logos import describe_image
 from portal.notifications.delivery import deliver_due
@@ -21,9 +27,12 @@ from portal.rehearsal import scenario
 from portal.sending.sign_on import queue, review
 from portal.sending.sign_on.queue import is_free_mail
 from portal.signoffs import service as signoffs
+from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import SignOnRequest
+from portal.signoffs.voiding.service import void_approval
 from tests.lib.pdf.test_image_resize import make_image
+from tests.signoffs.requests.helpers import configure
 from tests.support.sessions import client_for
 
 
@@ -74,6 +83,20 @@ class Desk:
     def close(self):
         self.answer_for_acme(*self.ask("Acme"))
         db.run(signoffs.close_round, self.staff, round_id=self.round.id)
+
+    def issue(self, app):
+        self.close()
+        digests = {"revision_digest": self.round.revision_digest, "frame_digest": self.round.frame_digest}
+        db.run(signoffs.countersign_letter, self.staff, round_id=self.round.id, ask_to_issue=False, **digests)
+        scenario.seal_letter(self.staff, self.round.letter_id, app.extensions["rensho-house"])
+
+    def resend(self):
+        db.run(signoffs.cancel_round, self.staff, round_id=self.round.id, reason="Too early.")
+        self.round = self.office.send(rule="1")
+
+    def list_templates(self, address):
+        rows = self.office.column("SELECT recipient || ' ' || template FROM message ORDER BY id")
+        return [row.split()[1] for row in rows if row.startswith(address)]
 
     def post(self, app, **data):
         app.config["WTF_CSRF_ENABLED"] = False
@@ -265,3 +288,104 @@ def test_sql_statement_count_does_not_depend_on_number_of_requests(app, desk, si
         1,
         50,
     )
+
+
+def test_suspected_duplicate_can_be_overruled_but_a_repeat_cannot(app, desk):
+    desk.accept(desk.ask("Nova", email="pat@nova.example"))
+    assert desk.accept(desk.ask("Nova", location="Kenya")).decided
+    suspected = desk.ask("Nova", location="Dublin", email="kim@nova.example")
+    repeat = desk.ask("Nova Ltd", email="pat@nova.example")
+    assert desk.post(app, request=suspected).count("Accept as a different organisation") == 1
+    desk.post(app, distinct=suspected + repeat)
+    assert [request.id for request in desk.queue.requests] == repeat
+    with db.transaction() as session:
+        session.execute(sa.text("DELETE FROM message"))
+    desk.run(review.reject_requests, request_ids=repeat)
+    assert "still counts" in desk.read_email(app, "pat@nova.example").text
+
+
+def test_voided_supporter_does_not_block_its_organisation(desk):
+    desk.accept(desk.ask("Nova"))
+    signoff_id = desk.queue.supporters[0].signoff.id
+    db.run(void_approval, desk.staff, round_id=desk.round.id, signoff_id=signoff_id, reason="No authority.")
+    desk.accept(desk.ask("Nova"))
+    assert desk.supporters == ["Nova"]
+
+
+def test_unnamed_supporter_in_the_text_is_flagged_and_voiding_is_suggested(app, office):
+    office.edit("as they are", "as they are for Tidewater Writers Ltd")
+    desk = Desk(office)
+    ids = desk.ask("Tidewater Writers Ltd", naming="unnamed")
+    assert desk.queue.requests[0].flags == ["mentioned"]
+    desk.accept(ids)
+    desk.close()
+    assert "Alternatively, void the supporter’s signature." in desk.status(app)
+
+
+def test_supporters_are_exported_and_their_signers_are_found_once(app, desk):
+    desk.accept(desk.ask("=Nova", email="pat@nova.example"))
+    campaign_id = desk.round.campaign_id
+    data = (
+        client_for(app, desk.staff.person_id).get(f"/campaigns/{campaign_id}/board.csv?table=supporters").data
+    )
+    (row,) = csv.DictReader(io.StringIO(data.decode("utf-8-sig")))
+    assert (row["organisation"], row["state"], row["signer_email"]) == (
+        "'=Nova",
+        "signed",
+        "pat@nova.example",
+    )
+    assert db.read(exports._collect_files, desk.staff, campaign_id=campaign_id)["supporters.csv"]() == data
+    (item,) = table_exports._iter_table_items(desk.staff, "supporters", None)
+    assert item["id"] == row["id"]
+    assert [person.email for person in db.read(list_signers, desk.staff)].count("pat@nova.example") == 1
+
+
+def test_supporter_yet_to_sign_again_can_be_reminded_or_given_a_new_signer(app, desk):
+    desk.accept(desk.ask("Nova", email="pat@nova.example") + desk.ask("Tide", email="pat@tide.example"))
+    db.run(erase_signer, desk.staff, emails=["pat@tide.example"], name="", instead="x@erased.invalid")
+    desk.resend()
+    app.config["WTF_CSRF_ENABLED"] = False
+    client, page = client_for(app, desk.staff.person_id), desk.status(app)
+    assert page.count("Yet to sign again") == 2
+    nova, tide = (
+        f"/drafts/{desk.round.letter_id}/signers/{row.supporter.line.member_id}" for row in desk.queue.rows
+    )
+    assert (f"{nova}/link" in page, tide in page, f"{tide}/link" in page) == (True, True, False)
+    assert "A reminder with a new link" in client.post(f"{nova}/link", follow_redirects=True).text
+    assert desk.round.id in client.post(tide, data={"name": "Kim Lee", "email": "kim@tide.example"}).location
+    assert desk.queue.rows[1].email == "kim@tide.example"
+
+
+def test_supporter_is_told_when_strict_assurance_leaves_it_out(app, desk):
+    desk.accept(desk.ask("Nova", email="pat@nova.example"))
+    configure(assurance="strict")
+    desk.resend()
+    assert [row.supporter.state for row in desk.queue.rows] == ["left_out"]
+    assert desk.list_templates("pat@nova.example")[-1] == "signoffs/supporter_dropped"
+
+
+@pytest.mark.integration
+def test_supporter_that_missed_a_revision_hears_of_the_issue_and_can_join_late(app, desk):
+    desk.accept(desk.ask("Nova", email="pat@nova.example"))
+    desk.resend()
+    desk.issue(app)
+    assert "letters/issued" in desk.list_templates("pat@nova.example")
+    desk.accept(desk.ask("Nova", email="pat@nova.example"))
+    assert desk.supporters == ["Nova"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("email", "blocks"), [("pat@nova.example", True), ("kim@other.example", False)])
+def test_sealed_supporter_that_signs_as_a_late_member_is_reported(app, desk, email, blocks):
+    desk.accept(desk.ask("Delta GmbH", email="pat@nova.example"))
+    desk.issue(app)
+    desk.accept(desk.ask("Tidewater"))
+    desk.ask("Delta GmbH", email=email)
+    assert "use “Add signers”" in desk.status(app)
+    round_id, answer = desk.queue.gathering.id, desk.queue.requests[0].answer
+    member_id = desk.office.members["Delta GmbH"]
+    db.run(
+        review.supporters.accept_as_member, desk.staff, round_id=round_id, member_id=member_id, answer=answer
+    )
+    findings = db.read(check_round, desk.staff, round_id=round_id, house=app.extensions["rensho-house"])
+    assert [finding.blocking for finding in findings if finding.code == "supporters"] == [blocks]

@@ -17,7 +17,7 @@ from portal.signoffs.sign_on import links
 from portal.signoffs.voiding.service import void_approval
 from tests.bench.query_counter import count_queries
 from tests.signoffs.corrections import test_service as correcting
-from tests.signoffs.offline.test_service import record_answer
+from tests.signoffs.offline.test_service import confirm, record_answer
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT, DEADLINE, make_answer
 
@@ -139,7 +139,7 @@ def test_staff_cannot_record_an_answer_for_a_supporter(scenario):
     scenario.files = None  # Rejected before any evidence is stored.
     scenario.member_ids.append(scenario.support("Ink Society")[0].member_id)
     with pytest.raises(NotFound, match="not asked to sign"):
-        record_answer(scenario, 3, "withdraw")
+        record_answer(scenario, 3, "approve")
 
 
 def test_sql_statement_count_does_not_grow_with_accepted_answers(scenario):
@@ -150,3 +150,14 @@ def test_sql_statement_count_does_not_grow_with_accepted_answers(scenario):
             scenario.support(*(f"Guild {size}-{n}" for n in range(size)))
         counts.append(counted.statements)
     assert counts[2] <= counts[1]
+
+
+def test_staff_record_a_supporters_withdrawal(app, scenario):
+    scenario.files = app.extensions["rensho-house"].files
+    scenario.open()
+    (accepted,) = scenario.support("Ink Society")
+    scenario.member_ids = [accepted.member_id]
+    entry = record_answer(scenario, 0, "withdraw")
+    confirm(scenario, entry, correcting.add_second_staff_user(scenario, entry.at))
+    (supporter,) = db.read(supporters.list_all_supporters, scenario.staff, round_id=scenario.round.id)
+    assert supporter.state == "withdrawn"

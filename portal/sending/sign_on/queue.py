@@ -31,7 +31,7 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.accounts import has_two_person_rule
-from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
 from portal.signoffs.rounds.frame import list_issuer_ids, takes_supporters
 from portal.signoffs.rounds.queries import get_roll, get_round_row, list_letter_rounds
 from portal.signoffs.sign_on.links import get_link
@@ -202,9 +202,7 @@ def _load_supporter_rows(session: Session, act: Actor, rounds: Sequence[RoundVie
         for view in rounds
         for supporter in list_all_supporters(session, act, round_id=view.id)
     }
-    query = (
-        sa.select(SignatureRequest).filter_by(revoked_at=None).where(SignatureRequest.member_id.in_(latest))
-    )
+    query = sa.select(SignatureRequest).where(IS_CURRENT, SignatureRequest.member_id.in_(latest))
     signers = {row.member_id: (row.name, row.email) for row in session.scalars(query)} if latest else {}
     rows = [SupporterRow(*pair, *signers.get(key, ("", ""))) for key, pair in latest.items()]
     return sorted(rows, key=lambda row: (not row.needs_review, row.supporter.state != "sign_again"))

@@ -23,6 +23,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.readiness.signatory_checks import TYPED_SIGNATORIES
 from portal.members import service as members
+from portal.notifications import outbox
 from portal.signoffs import consents, emails
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import (
@@ -297,16 +298,29 @@ def _carry_over_supporters(session: Session, act: Actor, view: RoundView) -> Non
     """Put the earlier rounds' supporters on a new round's roll, and email them. The caller checks access.
 
     Those that have withdrawn or declined, or whose signature was voided, are left out. The others keep their
-    links, and the signing page offers their earlier choices.
+    links, and the signing page offers their earlier choices. If the round takes none, they are told so.
     """
-    if view.number == 1 or not frame.takes_supporters(view.frame):
+    if view.number == 1 or not (member_ids := _list_signed_supporters(session, view.letter_id)):
         return
-    rows = dispatch.lock_current(session, view.letter_id, _list_signed_supporters(session, view.letter_id))
-    if not rows:
+    rows = dispatch.lock_current(session, view.letter_id, member_ids)
+    if not frame.takes_supporters(view.frame):
+        template, context = "signoffs/supporter_dropped", {"subject": dict(view.subject)}
+        messages = [
+            outbox.build_message(
+                act,
+                key=f"{template}:{view.id}:{row.id}",
+                to=row.email,
+                language=row.language,
+                template=template,
+                context=context,
+            )
+            for row in rows
+        ]
+        outbox.enqueue_messages(session, messages)
         return
     query = sa.select(RollEntry.__table__).join(Round).where(Round.letter_id == view.letter_id, ~IS_MEMBER)
     entries = {entry["member_id"]: entry for entry in session.execute(query).mappings()}
-    lines = [{**entries[row.member_id], "round_id": view.id} for row in rows]
+    lines = [{**entries[member_id], "round_id": view.id} for member_id in member_ids]
     db.bulk_insert(session, RollEntry.__table__, lines)
     stage, by_purpose = build_supporter_stage(view), defaultdict(list)
     purposes = {

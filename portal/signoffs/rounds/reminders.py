@@ -35,7 +35,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.links import Purpose, has_left
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.requests.stage import Stage, lock_stage
+from portal.signoffs.requests.stage import Stage, awaits_answer, lock_stage
 from portal.signoffs.rounds.extension import get_deadline_extensions
 from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_roll_member_ids
 
@@ -384,7 +384,10 @@ def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -
     if row is not None and was_locked:
         row = dispatch.reissue_request(session, act, row, stage)
     result = ReminderResult()
-    if stage.round:
+    if row is not None and stage.for_supporter and awaits_answer(session, act, row, stage):
+        requests.remind_request(session, act, round_id=stage.round_id or "", member_id=member_id)
+        result = ReminderResult(sent=1)
+    elif stage.round:
         result = remind_company(session, act, round_id=stage.round.id, member_id=member_id)
     if not result.sent:
         if row is None:
