@@ -21,7 +21,8 @@ from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.sign_on import links
 from portal.signoffs.supporters import SignOnAnswer, accept_answers
 from tests.application.small_app import client_of
-from tests.letters.register.test_signers_after_issue import SILENT, issue_open_vote, list_recipients
+from tests.letters.register.issued import SILENT, issue_open_vote
+from tests.letters.register.test_signers_after_issue import list_recipients
 from tests.sending.test_sign_on import Visitor
 from tests.signoffs.requests.helpers import client_with, configure, start_code_session
 from tests.signoffs.rounds.test_progress import list_mail
@@ -188,6 +189,11 @@ def test_addition_is_published_with_the_letter_and_shown_as_part_of_it(issued, i
     add_signers(issued)
     issued.scenario.sign(2, consents=PUBLIC)
     assert (countersign_and_add(issued).published_at is not None) == is_published_first
+    context = max((context for _, context in list_mail("letters/issued")), key=lambda c: c["issue_id"])
+    _, body = render_email(
+        "letters/issued", "en", {**context, "attached": True, "edition": "public"}, get_mailer()
+    )
+    assert ("Keep it confidential" in body) != is_published_first
     if not is_published_first:
         issued.run(letters.publish_issue)
 

@@ -57,6 +57,18 @@ def test_letter_is_sent_through_letter_signers_and_review_pages(site, office):
     assert site.post(staff, f"{status}/signers", **fields, email="zoe@zenith.example").location == status
 
 
+def test_letter_that_would_reach_nobody_is_not_sent(site, office):
+    staff, letter = office.staff, office.letter
+    db.run(
+        campaigns.invite_members, staff, campaign_id=letter.campaign_id, member_ids=office.members.values()
+    )
+    path = f"/drafts/{letter.id}/review"
+    assert site.client(staff).get(path).location.endswith("/signers")
+    fields = {**read_review_form(site.get(staff, f"{path}?sign_on=1")), "send": "1", "sign_on": ""}
+    assert "Add at least one signer." in site.client(staff).post(f"{path}?sign_on=1", data=fields).text
+    assert office.column("SELECT id FROM round") == []
+
+
 def test_new_letter_needs_addressee_and_text_template_or_copy(site, office):
     site.post(office.staff, "/letters/new", 422, addressee="Ministry")
     assert "keep the fees" in site.post(office.staff, "/letters/new", 422, text=LETTER).text

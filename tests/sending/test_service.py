@@ -111,7 +111,7 @@ def test_sending_updates_campaign_title_from_edited_subject(office):
     assert db.read(campaigns.get_campaign, office.staff, view.campaign_id).title == {"en": "Port fees"}
 
 
-def test_roll_includes_invited_members_and_excludes_those_that_left(office):
+def test_roll_excludes_members_that_left_or_have_nobody_to_ask(office):
     campaign_id, system = office.letter.campaign_id, system_actor(office.staff.at)
     invited, left = office.members["Delta Ltd"], office.members["Delta GmbH"]
     db.run(campaigns.invite_members, office.staff, campaign_id=campaign_id, member_ids=[invited, left])
@@ -120,7 +120,7 @@ def test_roll_includes_invited_members_and_excludes_those_that_left(office):
     with pytest.raises(ValidationError):
         office.send("Delta GmbH, B, b@delta.example")
     view = office.send()
-    assert {line.member_id for line in get_roll(office, view)} & {invited, left} == {invited}
+    assert {line.member_id for line in get_roll(office, view)} & {invited, left} == set()
     with pytest.raises(Conflict, match="Delta GmbH is no longer taking part"):
         db.run(signoffs.add_to_roll, office.staff, round_id=view.id, member_id=left)
 

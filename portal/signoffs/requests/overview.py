@@ -22,6 +22,7 @@ from portal.notifications.email_states import select_messages
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.dto import SignatureRequestView
 from portal.signoffs.requests.links import select_message_key
@@ -47,11 +48,18 @@ class SignerView:
 def get_signer(
     session: Session, act: Actor, *, round_id: str | None, letter_id: str | None, member_id: str
 ) -> SignerView:
-    """Return a member's signer for a letter, which is named by its id or by a round. Raises `NotFound`."""
+    """Return a member's signer for a letter, which is named by its id or by a round. Raises `NotFound`.
+
+    An open Strict letter of the case takes the place of a Standard one, so that a new signer is invited.
+    """
     require_permission(act, Permission.round_remind)
     if round_id is not None and session.get(RollEntry, (round_id, member_id)) is None:
         raise NotFound
     stage = get_stage(session, letter_id or get_round_row(session, round_id or "").letter_id, member_id)
+    for other in get_case_stages(session, stage.campaign_id, member_id).values():
+        is_stricter = (stage.assurance, other.assurance) == (Assurance.standard, Assurance.strict)
+        if is_stricter and other.is_open(act.at) and find_signer(session, other, member_id):
+            stage = other
     return SignerView(
         stage,
         members.load_member(session, member_id).names,

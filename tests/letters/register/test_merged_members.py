@@ -120,7 +120,7 @@ def test_merged_company_removes_name_and_approval_for_both_entries_at_once(scena
 
 
 @pytest.mark.integration
-def test_only_the_survivors_users_inherit_the_addressee_edition(scenario, installation):
+def test_only_the_survivors_users_and_signer_inherit_the_addressee_edition(scenario, installation):
     db.run(
         members.update_association_settings,
         scenario.staff,
@@ -135,4 +135,4 @@ def test_only_the_survivors_users_inherit_the_addressee_edition(scenario, instal
         db.read(service.may_read_edition, act, issue.id, "addressee")
         for act in (survivor, link_actor, signatory(scenario, 2))
     ]
-    assert may_read == [True, False, False]
+    assert may_read == [True, True, False]

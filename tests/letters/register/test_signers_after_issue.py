@@ -1,28 +1,23 @@
 """What a signer without an account is told, and can still do, once the letter has been issued."""
 
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
 import lxml.html
 import pytest
-from flask import Flask
 
 from portal import db
-from portal.audit import log
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
-from portal.letters.dto import IssueView
-from portal.letters.issuance import service as issuance
 from portal.letters.issuance.download_links import build_download_context, resolve_download
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers.history import get_last_consents
 from tests.application.small_app import client_of, submit
+from tests.letters.register.issued import SILENT, is_accessible, issue_letter, issue_open_vote
 from tests.signoffs.requests.helpers import (
     EMAIL,
     anonymous_actor,
@@ -32,61 +27,9 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.signoffs.rounds.test_progress import list_mail
-from tests.signoffs.scenario import CONSENTS, SignoffScenario
+from tests.signoffs.scenario import CONSENTS
 
-SILENT = "silent@company.example"
 REASON = "The dispute was settled."
-
-
-@dataclass
-class Issued:
-    """A letter that members 0 and 1 signed. ``EMAIL`` was asked for member 0, and ``SILENT`` for member 2."""
-
-    app: Flask
-    scenario: SignoffScenario
-    issue: IssueView
-    token: str
-    silent_token: str
-
-    def run(self, function, **arguments):
-        return db.run(function, self.scenario.staff, issue_id=self.issue.id, **arguments)
-
-    def open_link(self, token, client=None):
-        """Return the text of the link's page in English, by default in a new browser."""
-        client = client or self.app.test_client()
-        with client.session_transaction() as cookie:
-            cookie["language"] = "en"
-        return client.get(f"/sign/{token}", follow_redirects=True).text
-
-    def send_supplement(self):
-        scenario = self.scenario
-        scenario.letter_id = self.run(supplements.start_supplement)
-        scenario.open("1", deadline=scenario.staff.at + timedelta(days=3))
-        return send_request(scenario, SILENT, 2)
-
-
-def issue_letter(app, scenario, **later):
-    open_vote(scenario)
-    return issue_open_vote(app, scenario, **later)
-
-
-def issue_open_vote(app, scenario, **later):
-    """Sign as members 0 and 1, then issue the letter after the `timedelta` that *later* specifies."""
-    tokens = send_request(scenario), send_request(scenario, SILENT, 2)
-    for member in (0, 1):
-        scenario.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
-    scenario.countersign()
-    staff, installation = (
-        scenario.at(scenario.staff, scenario.staff.at + timedelta(**later)),
-        app.extensions["rensho-house"],
-    )
-    issue = db.run(
-        issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=installation, accept_overdue=True
-    )
-    issuance.seal_issue(staff, issue_id=issue.id, house=installation)
-    db.run(log.sign_checkpoint, staff, key=installation.log_key)
-    return Issued(app, scenario, issue, *tokens)
 
 
 @pytest.fixture
@@ -96,11 +39,6 @@ def issued(app, make_scenario):
 
 def find_panel(html):
     return lxml.html.fromstring(html).get_element_by_id("issued")
-
-
-def is_accessible(client, path):
-    response = client.get(path, follow_redirects=True)
-    return response.status_code == 200 and response.request.path != "/sign-in"
 
 
 def list_recipients(template):

@@ -24,7 +24,7 @@ from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_proof_document
 from portal.signoffs.requests import tokens
 from tests.bench.query_counter import count_queries
-from tests.letters.register.test_signers_after_issue import issue_open_vote
+from tests.letters.register.issued import issue_open_vote
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.requests.helpers import client_with, configure, open_vote, start_code_session
 from tests.signoffs.requests.test_access import get_signer_actor

@@ -14,14 +14,16 @@ from portal.drafting import service as drafting
 from portal.letters import supplements
 from portal.members.invitations.signers import Invitee
 from portal.sending import service as sending
+from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import list_letter_signers
-from tests.letters.register.test_signers_after_issue import SILENT, is_accessible, issue_letter
+from tests.letters.register.issued import SILENT, is_accessible, issue_letter
 from tests.signoffs.requests.helpers import (
     EMAIL,
     anonymous_actor,
     client_with,
+    configure,
     latest_token,
     send_request,
     start_code_session,
@@ -194,3 +196,15 @@ def test_company_on_a_supplements_roll_without_a_request_can_be_asked(issued):
     terms = {"rule": "1", "deadline": scenario.round.deadline}
     db.run(sending.send_for_signature, scenario.staff, letter_id=scenario.letter_id, signers=signers, **terms)
     assert list_addresses(issued, scenario.letter_id) == [SILENT]
+
+
+@pytest.mark.integration
+def test_signer_is_changed_at_the_level_of_an_open_strict_letter(issued):
+    scenario = issued.scenario
+    configure(assurance="strict")
+    ask_late(issued)
+    assert find_round(issued.silent_token) == issued.issue.round_id
+    target = {"round_id": issued.issue.round_id, "letter_id": None, "member_id": scenario.member_ids[2]}
+    signer = db.read(overview.get_signer, scenario.staff, **target)
+    assert signer.needs_step_up
+    assert signer.stage.round_id == scenario.round.id
