@@ -25,6 +25,7 @@ from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.ordering import sort_ids_by_name
 from portal.sending import signers as planning
 from portal.sending.drafts import list_planned_signers
+from portal.sending.matching import get_name_keys
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
@@ -226,9 +227,17 @@ def _add_planned(
 ) -> None:
     """Show each planned signer in its company's row if that has no signer, or else in a new row."""
     by_name = {get_exact_key(name): line.member_id for line in lines for name in line.names.values()}
+    asked = {
+        (key, signer.email.lower())
+        for line in lines
+        for signer in contacts[line.member_id].signers
+        for name in line.names.values()
+        for key in get_name_keys(name)[0]
+    }
     for number, entry in enumerate(planned):
+        is_asked = any((key, entry.email.lower()) in asked for key in get_name_keys(entry.company)[1])
         member_id = entry.member_id or by_name.get(get_exact_key(entry.company), f"planned-{number}")
-        if member_id in contacts and contacts[member_id].signers:
+        if is_asked or (member_id in contacts and contacts[member_id].signers):
             continue
         if member_id not in contacts:
             lines.append(_build_planned_row(member_id, entry.company))

@@ -108,6 +108,14 @@ def test_draft_lists_chosen_signers_as_not_asked_and_exports_them_as_text(app, o
     assert (row["signer_name"], row["signer_email"], row["answer"]) == ("'=Jane", JANE, "not_asked")
 
 
+def test_signer_of_two_companies_has_a_row_for_each(app, office):
+    circulate(office)
+    signers = parse_signers(LINES)[0]
+    signers = [*signers, replace(signers[0], company="Quay Books Ltd")]
+    db.run(drafts.save_signers, office.staff, letter_id=office.letter.id, signers=signers)
+    assert set(Status(app, office).rows) == {ACME, AOZORA, "Quay Books Ltd"}
+
+
 def test_companies_without_comments_come_first_while_the_draft_is_out(app, office):
     circulate(office)
     Visitor(app).press("Add comment", comment="Say which fees.").enter_code("Confirm and send")

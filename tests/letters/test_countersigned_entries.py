@@ -162,6 +162,7 @@ def test_newcomers_are_sealed_in_the_next_supplement_with_their_own_evidence(bus
     scenario, late = busy.scenario, busy.late
     assert busy.seal() == ["Company 1, Inc."]
     assert busy.record["quorum"]["tally"]["approved"] == 1
+    assert busy.record["counted"]["answers"][late.member_id]["digest"] == late.digest
     with pytest.raises(Conflict, match="moved to the next supplement"):
         scenario.withdraw(2)
     round_id = busy.open_supplement()

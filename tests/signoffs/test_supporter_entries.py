@@ -7,7 +7,7 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
-from portal.core.errors import Conflict
+from portal.core.errors import Conflict, StaleDataError
 from portal.core.ids import new_id
 from portal.letters.preflight.service import check_round, check_snapshot
 from portal.signoffs import service as signoffs
@@ -17,6 +17,7 @@ from portal.signoffs.consents import Naming
 from portal.signoffs.models import Decision, Signoff
 from portal.signoffs.preconditions import SubmissionRef
 from portal.signoffs.rounds.closing import preview_issuance
+from portal.signoffs.schedule.entries import list_entries, require_entries_seen
 from tests.signoffs.requests.helpers import configure
 
 SIGNER = {"name": "Camille Roux", "title": {"en": "Director"}}
@@ -104,3 +105,12 @@ def test_wider_naming_stays_out_of_the_record_unless_accepted_in_time(app, scena
     (entry,) = record["signatories"]["supporters"]
     assert entry["consent"] not in {"public", "addressee"}
     assert "signer" not in entry
+
+
+def test_accepting_a_changed_entry_outdates_the_officers_page(scenario):
+    scenario.support("Ink Society")
+    signoff_id = sign_again(scenario, signer={**SIGNER, "title": {"en": "Chair"}})
+    (shown,) = db.fetch(list_entries, scenario.round, scenario.staff.at)
+    accept(scenario, signoff_id)
+    with pytest.raises(StaleDataError, match="Ink Society has a different signer"):
+        db.fetch(require_entries_seen, scenario.round, scenario.staff.at, shown.token)

@@ -26,6 +26,7 @@ from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.receipts import labels
+from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.signoffs.supporters import Supporter
 from portal.signoffs.voiding.service import list_voided_approvals
@@ -62,12 +63,20 @@ def build_vote_summary(
         "answers": {
             signoff.member_id: summarize_answer(signoff, languages[0])
             for signoff in (*answers.values(), *(supporter.signoff for supporter in supporters))
-        },
+        }
+        | (_summarize_deferred(session, round_.id, languages[0]) if round_.collects_late_signatures else {}),
         "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
         **_summarize_history(session, act, frozen.campaign_id, languages),
         **_summarize_procedure(session, frozen),
         **_summarize_voided(session, frozen.round_id, languages[0]),
     }
+
+
+def _summarize_deferred(session: Session, round_id: str, language: str) -> dict[str, Any]:
+    """Return the deferred signatures as answers, so that the certificate does not call them missing."""
+    evidence = [[msg("Answer").render(language), msg("Left for the next supplement").render(language)]]
+    answers = tally.get_latest_answers_for(session, round_id, get_deferrals(session, round_id))
+    return {key: {"digest": signoff.digest, "evidence": evidence} for key, signoff in answers.items()}
 
 
 def _summarize_voided(session: Session, round_id: str, language: str) -> dict[str, Any]:
