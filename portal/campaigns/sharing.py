@@ -41,6 +41,11 @@ def require_shareable(
         raise ValidationError([FieldError(field, message)])
 
 
+def drop_unshareable(session: Session, campaign_id: str, text: str, reader_id: str) -> str:
+    """Return a stored *text* for sending again, or "" if `require_shareable` would now reject it."""
+    return "" if _search and _search(session, campaign_id, text, reader_id, is_new=True) else text
+
+
 def is_withheld(session: Session, act: Actor, campaign_id: str, value: Any) -> bool:
     """Return True if the stored text or JSON *value* must be hidden from the actor."""
     if act.is_staff or _search is None:

@@ -4,6 +4,7 @@ Companies 0 and 2 signed publicly, Company 1 is named only to the recipient, and
 """
 
 from datetime import timedelta
+from functools import partial
 
 import pytest
 
@@ -12,13 +13,19 @@ from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import service
 from portal.correspondence.service import Assessment, Attachment, MemberAccess
+from portal.drafting.discussion.comments import add_comment
+from portal.drafting.visibility import Audience
 from portal.evidence import service as evidence
 from portal.hooks import install_withheld_search
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import extend_round
-from tests.application.small_app import client_of, submit
+from portal.signoffs.voiding.service import void_approval
+from tests.application.small_app import client_of, small_app, submit
+from tests.correspondence.issued_letter import IssuedLetterFixture
+from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT, DEADLINE
 
 FILE = Attachment("reply.pdf", digest_bytes(b"reply"))
@@ -120,15 +127,58 @@ def test_stored_answer_and_withdrawal_reason_lose_a_name_that_is_removed_later(i
     assert db.fetch(letters.get_public_letter, issued.letter.reference).issue.end_reason is None
 
 
+def test_earlier_message_with_a_removed_name_does_not_prevent_changing_the_signer(
+    tmp_path, database, make_scenario
+):
+    with small_app(tmp_path, database) as app:
+        scenario = make_scenario(6, officers=1)
+        configure(assurance="standard")
+        issued = IssuedLetterFixture(scenario, app.extensions["rensho-house"])
+        member_id = scenario.member_ids[0]
+        ask = partial(
+            db.run,
+            requests.request_signature,
+            scenario.staff,
+            round_id=issued.round.id,
+            member_id=member_id,
+            name="Kana Mori",
+            email="kana@company.example",
+        )
+        with pytest.raises(ValidationError, check=names_company):
+            ask(message="Company 1, Inc. has signed.")
+        ask(message="Company 2, Inc. has signed.")
+        issued.run(supplements.withdraw_name, issued.member(2))
+        url = f"/rounds/{issued.round.id}/signers/{member_id}"
+        submit(client_of(app, scenario.staff), url, name="Ann Lee", email="ann@company.example")
+        request = db.read(requests.list_requests, scenario.staff, round_id=issued.round.id)[member_id]
+        assert (request.name, request.message) == ("Ann Lee", "")
+
+
 def test_reasons_that_members_are_emailed_cannot_name_a_company(database, make_scenario):
     install_withheld_search()
     scenario, text = make_scenario(6, officers=1), "Company 1, Inc. asked for this."
     round_id = scenario.open().id
+    signoff_id = scenario.sign(0).signoff.id
     for use_case, arguments in (
         (extend_round, {"deadline": DEADLINE + timedelta(days=1), "shown": DEADLINE}),
         (signoffs.cancel_round, {}),
+        (void_approval, {"signoff_id": signoff_id}),
     ):
         with pytest.raises(ValidationError, check=names_company):
             db.run(use_case, scenario.staff, round_id=round_id, reason=text, **arguments)
+    comment = partial(
+        db.run,
+        add_comment,
+        revision_id=scenario.round.revision_id,
+        language="en",
+        place=("", ""),
+        quote="",
+        text=text,
+        audience=Audience.participants,
+    )
+    with pytest.raises(ValidationError, check=names_company):
+        comment(scenario.staff)
+    # Rejecting a member's own text would tell it who else was asked.
+    assert comment(scenario.signatories[scenario.member_ids[0]], audience=Audience.staff).text == text
     with pytest.raises(ValidationError, check=names_company):
         scenario.publish(text, lambda _code, source: source + "\n\nMore.")

@@ -34,6 +34,7 @@ from portal.letters.preflight.findings import OVERDUE, Finding
 from portal.letters.preflight.planned import build_planned_record
 from portal.letters.preflight.supporters import check_duplicates, check_entries, check_resending
 from portal.letters.record import schema as records
+from portal.letters.record.omissions import omit_exhibit_urls
 from portal.letters.record.supporters import list_supporters
 from portal.letters.register import queries
 from portal.lib.company_names import get_base_key
@@ -250,7 +251,10 @@ def check_snapshot(
         seal=check_seal(house, act.at, is_final=is_final),
     )
     findings = (*findings, *check_duplicates(session, full, frozen.round_id))
-    return CheckedLetter(publication.apply_publication_choice(full, choice), works, findings)
+    record = publication.apply_publication_choice(full, choice)
+    if record != full:  # A letter without names omits more of its exhibits.
+        omit_exhibit_urls(record, works)
+    return CheckedLetter(record, works, findings)
 
 
 def check_seal(house: Installation, at: datetime, *, is_final: bool) -> Iterator[Finding]:

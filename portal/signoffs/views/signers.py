@@ -9,6 +9,7 @@ from wtforms import HiddenField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal import db
+from portal.campaigns.sharing import drop_unshareable
 from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
@@ -53,6 +54,7 @@ def request_signer(
     if uses and form.checked.raw_data and form.checked.data != form.email.data:
         form.checked.data = form.email.data
     elif is_valid:
+        earlier_message = signer.request.message if signer.request else ""
         with form.catch_errors(PortalError, inline=False):
             new_request = db.run(
                 requests.request_signature,
@@ -62,7 +64,7 @@ def request_signer(
                 name=form.name.data,
                 email=form.email.data,
                 language=signer.request.language if signer.request else None,
-                message=signer.request.message if signer.request else "",
+                message=db.fetch(drop_unshareable, signer.stage.campaign_id, earlier_message, member_id),
                 about=form.about,
             )
             for message in uses:
