@@ -90,7 +90,9 @@ def crawl(
             on_response(url, response)
         hrefs: list[str] = []
         if response.mimetype == "text/html" and response.status_code == 200:
-            hrefs = links(page(response.text, url))
+            root = page(response.text, url)
+            detours = (button for button in root.iter("button") if button.get("name") == "detour")
+            hrefs = [*links(root), *(button.get("value", "") for button in detours)]
         elif response.status_code in {302, 303}:
             hrefs = [response.headers["Location"]]
         for target in filter(None, (resolve_local_url(url, href) for href in hrefs)):

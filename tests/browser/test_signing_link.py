@@ -47,9 +47,8 @@ def test_sign_button_is_visible_on_phone_and_signs_without_javascript(
         button.click()
         expect(page.get_by_label("Your job title")).to_be_focused()
         expect(page.get_by_label("Your job title")).to_be_in_viewport()
-        page.get_by_label("Name us publicly").focus()
-        field, bar = page.locator("#naming-0").bounding_box(), page.locator(".signing-action").bounding_box()
-        assert field["y"] + field["height"] <= bar["y"], "the focused field is covered"
+        field, bar = page.locator("#naming").bounding_box(), page.locator(".signing-action").bounding_box()
+        assert field["y"] + field["height"] <= bar["y"], "the naming choices are covered"
         page.get_by_label("Your job title").fill("General Counsel")
         button.click()
         expect(page.get_by_label("Name us publicly")).to_be_focused()

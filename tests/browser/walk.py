@@ -342,7 +342,7 @@ class Walker:
                 reachable[path] = key
             queue.extend(
                 target
-                for href in re.findall(r'<a [^>]*?href="([^"]*)"', html)
+                for href in re.findall(r'(?:<a [^>]*?href|name="detour" value)="([^"]*)"', html)
                 if (target := resolve_portal_path(self.site.url, path, href.replace("&amp;", "&")))
             )
         return reachable
