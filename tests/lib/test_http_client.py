@@ -196,7 +196,7 @@ def test_the_next_address_is_tried_if_one_fails(monkeypatch) -> None:
     monkeypatch.setattr(socket, "create_connection", connect_ipv4_only)
     with serving(RESPONSE_HEADERS, b"four") as url:
         assert send_get(url, reach=LOOPBACK).body == b"four"
-    assert timeouts[0] <= 2.5 < timeouts[1] <= 5
+    assert timeouts[0] <= PATIENCE / 2 < timeouts[1] <= PATIENCE
 
 
 def test_open_socket_checks_every_address_before_connecting(monkeypatch) -> None:

@@ -21,7 +21,8 @@ def describe_module(module: ModuleType) -> _Names:
     """Return the module's ``__all__``, and the public functions, classes and methods that it defines."""
     names: _Names = dict.fromkeys(getattr(module, "__all__", ()))
     for name, value in vars(module).items():
-        if name.startswith("_") or type(value) is LocalProxy:
+        # Pydantic may add entries such as "Page[Member]", which no program can import.
+        if name.startswith("_") or not name.isidentifier() or type(value) is LocalProxy:
             continue
         definition = value.callback if isinstance(value, click.Command) else value
         if not callable(definition) or getattr(definition, "__module__", None) != module.__name__:
@@ -29,12 +30,17 @@ def describe_module(module: ModuleType) -> _Names:
         if isinstance(value, click.Command):
             names[name] = None
         elif isinstance(value, type):
-            # An enum's signature depends on the version of Python.
-            names[f"class {name}"] = None if isinstance(value, EnumType) else format_signature(value)
+            names[f"class {name}"] = _format_constructor(value)
             names |= {f"{name}.{member}": signature for member, signature in _iter_members(value)}
         elif inspect.isfunction(inspect.unwrap(value)):
             names[name] = format_signature(value)
     return names
+
+
+def _format_constructor(owner: type) -> str | None:
+    """Return None for an enum or a catch-all ``__new__``, whose signatures depend on Python's version."""
+    signature = format_signature(owner)
+    return None if isinstance(owner, EnumType) or signature == "*args **kwargs" else signature
 
 
 def _iter_members(owner: type) -> Iterator[tuple[str, str | None]]:
