@@ -55,7 +55,7 @@ def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mappi
 
 def get_earlier_consents(session: Session, view: RoundView, member_id: str) -> Mapping[str, Any] | None:
     """Return `get_last_consents` as they apply to a round's letter."""
-    last = get_last_consents(session, view.letter_id, member_id)
+    last = find_earlier_choices(session, view.campaign_id, {member_id: ""}).get(member_id)
     return last and fit_consents(last, view.frame["addressee"])
 
 
