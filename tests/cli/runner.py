@@ -26,7 +26,7 @@ def run_command(data: Path, *arguments: object, **env: str) -> CompletedProcess[
     """Run ``rensho ARGUMENTS`` on the data folder *data*. An unexpected exception fails the test."""
     argv = [str(argument) for argument in arguments]
     environment = dict.fromkeys(os.environ) | build_environment(RENSHO_DATA=str(data), **env)
-    with _restoring_globals():
+    with restoring_globals():
         result = CliRunner().invoke(
             main, argv, env=environment, obj=ScriptInfo(create_app=create_app), catch_exceptions=False
         )
@@ -34,7 +34,7 @@ def run_command(data: Path, *arguments: object, **env: str) -> CompletedProcess[
 
 
 @contextmanager
-def _restoring_globals() -> Iterator[None]:
+def restoring_globals() -> Iterator[None]:
     """Close the database that a command opens, and restore the test's own database and mailer."""
     database, test_mailer = db.engines._current, mailer._mailer
     try:

@@ -1,14 +1,31 @@
-"""Fixtures for end-to-end journeys: a browser, and a portal that has only an association."""
+"""Fixtures for end-to-end journeys: a browser, portals, and the audit that ends each test."""
 
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser
 
 from tests.browser.site import Site, site
+from tests.journeys.auditing import audit_journey
 from tests.journeys.setup_steps import create_association
-from tests.support.servers import launch_browser
+from tests.support.audit.wishes import Wishes
+from tests.support.servers import RunningPortal, launch_browser, running_portal
+
+
+@pytest.fixture(autouse=True)
+def wishes() -> Wishes:
+    """Return the record of what the test's users choose. The audit fails on a name that it does not allow."""
+    return Wishes()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Function) -> Generator[None]:
+    """Audit the portal of every test in this folder, while its fixtures are still running."""
+    started_at = datetime.now(UTC)
+    yield
+    audit_journey(item.funcargs.values(), item.funcargs["wishes"], started_at)
 
 
 @pytest.fixture(scope="module")
@@ -29,5 +46,11 @@ def portal(tmp_path: Path) -> Iterator[Site]:
 
 @pytest.fixture
 def portal_env() -> dict[str, str]:
-    """Return the settings of the portal that the ``start`` fixture runs. A module may override this."""
+    """Return the settings of `empty_portal`. A module may override this."""
     return {}
+
+
+@pytest.fixture
+def empty_portal(tmp_path: Path, portal_env: dict[str, str]) -> Iterator[RunningPortal]:
+    with running_portal(tmp_path / "portal", **portal_env) as running:
+        yield running

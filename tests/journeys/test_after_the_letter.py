@@ -4,8 +4,10 @@ import io
 import json
 import zipfile
 from collections import defaultdict
+from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from unittest.mock import patch
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -17,24 +19,34 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.permissions import Role
 from portal.members import service as members
-from portal.rehearsal.scenario import PASSWORD, approve_round
+from portal.rehearsal.scenario import PASSWORD
 from portal.signoffs import service as signoffs
-from tests.application.demo_after_issue import _signatories, _staff, approve_and_countersign
+from tests.application.demo_after_issue import _approve, _signatories, _staff, approve_and_countersign
 from tests.browser import pages
 from tests.browser.site import Site, Visitor, site
 from tests.journeys.people import Person
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.audit.wishes import Wishes
 from tests.support.programs import npm_packages
 
 pytestmark = [pytest.mark.soak, pytest.mark.browser]
 
 
+@pytest.fixture
+def portal(tmp_path: Path) -> Iterator[Site]:
+    (tmp_path / "portal").mkdir()
+    with site("in the vote", tmp_path / "portal") as running:
+        yield running
+
+
 class Coalition:
     """The demo with its letter countersigned: eight members have signed, and three have not."""
 
-    def __init__(self, browser: Browser, portal: Site, folder: Path) -> None:
+    def __init__(self, browser: Browser, portal: Site, folder: Path, wishes: Wishes) -> None:
+        self.wishes = wishes
         self.browser, self.portal, self.folder = browser, portal, folder
-        _letter_id, voters = approve_and_countersign()
+        with patch("tests.application.demo_after_issue._approve", self.approve):
+            _letter_id, voters = approve_and_countersign()
         self.vote = portal.path("/rounds/*")
         answers = db.read(
             lambda s, act: signoffs.current_signoffs(s, self.vote.rpartition("/")[2], act.at), voters[0]
@@ -47,6 +59,12 @@ class Coalition:
         self.staff, self.officer, self.anonymous = (
             self._open_browser(portal.visitors[name]) for name in ("sakura", "makoto", "anonymous")
         )
+
+    def approve(self, act: Actor, round_id: str) -> None:
+        """Sign without a browser, choosing to be named publicly."""
+        seat = db.read(lambda s, _a: members.list_active_seats(s, act.member_id, Role.signatory), act)[0]
+        self.wishes.choose(seat.member_names["en"], "public")
+        _approve(act, round_id)
 
     def _open_browser(self, visitor: Visitor) -> Person:
         page = self.portal.context(self.browser, visitor, "en").new_page()
@@ -138,6 +156,8 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
         joiner.opens(f"{vote}/sign")
         joiner.page.get_by_text("About signing").click()
         joiner.sees("Original letter")
+        joiner.chooses("Name us publicly")
+        coalition.wishes.choose(joiner.name, "public")
         joiner.enters_password()
         joiner.clicks("Approve and sign")
         joiner.sees("This is your receipt.")
@@ -166,7 +186,7 @@ def issue_follow_up(coalition: Coalition, draft: str) -> Path:
         if act.member_id in {item.member_id for item in (*coalition.early, *coalition.late)} - {
             coalition.leaver.member_id
         }:
-            approve_round(act, vote.rpartition("/")[2])
+            coalition.approve(act, vote.rpartition("/")[2])
     close_and_countersign(coalition, vote)
     return publish_letter(coalition)[2]
 
@@ -186,71 +206,69 @@ def withdraw_one_member(coalition: Coalition, letter: str) -> str:
 
 
 def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
-    browser: Browser, tmp_path: Path
+    browser: Browser, portal: Site, tmp_path: Path, wishes: Wishes
 ) -> None:
-    (tmp_path / "portal").mkdir()
-    with site("in the vote", tmp_path / "portal") as portal:
-        coalition = Coalition(browser, portal, tmp_path)
-        staff_issue_separately(coalition)
-        letter, first, first_pdf = publish_letter(coalition)
-        record_delivery(coalition, "Email")
-        record_delivery(coalition, "Registered post")
-        record_partial_response_and_draft_follow_up(coalition)
-        follow_up = portal.path("/drafts/*")
-        withdrawn = withdraw_one_member(coalition, letter)
-        joined = add_three_members_by_supplement(coalition, letter)
-        _page, second, second_pdf = publish_letter(coalition, is_automatic=True)
+    coalition = Coalition(browser, portal, tmp_path, wishes)
+    staff_issue_separately(coalition)
+    letter, first, first_pdf = publish_letter(coalition)
+    record_delivery(coalition, "Email")
+    record_delivery(coalition, "Registered post")
+    record_partial_response_and_draft_follow_up(coalition)
+    follow_up = portal.path("/drafts/*")
+    withdrawn = withdraw_one_member(coalition, letter)
+    joined = add_three_members_by_supplement(coalition, letter)
+    _page, second, second_pdf = publish_letter(coalition, is_automatic=True)
 
-        statements = (
-            f"Supplement {second} added 3 members.",
-            "1 member has withdrawn",
-            "no longer speaks for 1 signatory",
-            "The letter now has the support of 10 members.",
-        )
-        anonymous = coalition.anonymous
-        for pdf, expected in ((first_pdf, statements), (second_pdf, [f"adds members to letter {first}"])):
-            anonymous.opens("/verify")
-            anonymous.uploads_file("Letter PDF", pdf)
-            anonymous.clicks("Verify file")
-            anonymous.sees("This file is genuine", *expected)
-        for path in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
-            anonymous.opens(path)
-            anonymous.sees(*statements)
-        anonymous.sees("10 companies have signed", withdrawn, *joined)
-        axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
-        assert pages.axe(anonymous.page, axe, first) + pages.check_overflow(anonymous.page, first) == []
-
-        pdf_text = strip_whitespace(extract_pdf_text(second_pdf.read_bytes()))
-        count = "Members joining: 3. Withdrawn so far: 1. Total as of this supplement: 10."
-        assert [item for item in (first, count, *joined) if strip_whitespace(item) not in pdf_text] == []
-
-        response = anonymous.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
-        kit = zipfile.ZipFile(io.BytesIO(response.body()))
-        assert [kit.read(pdf.name) == pdf.read_bytes() for pdf in (first_pdf, second_pdf)] == [True, True]
-        records = [json.loads(kit.read(f"{item}.record.public.json")) for item in (first, second)]
-        named = [item["names"]["en"] for record in records for item in record["signatories"]["named"]]
-        named.remove(withdrawn)
-        assert kit.read("signatories.en.txt").decode().splitlines() == named
-
-        logged = defaultdict(list)
-        for entry in db.read(log.list_log_entries, _staff(Role.case_manager), limit=200):
-            logged[entry.kind].append(entry.content["payload"])
-        later, earlier = logged["letters:letter:issued"]
-        assert (later["supplements"], later["revision"]) == (first, earlier["revision"])
-        assert later["editions"]["public"]["file"] == digest_bytes(second_pdf.read_bytes())
-        assert [item["members"] for item in logged["letters:withdrawal:entered"]] == [
-            [coalition.leaver.member_id]
-        ]
-        assert {item["channel"] for item in logged["correspondence:delivery:confirmed"]} == {
-            "email",
-            "registered_post",
-        }
-
-        third_pdf = issue_follow_up(coalition, follow_up)
-        assert strip_whitespace("Demand 1 has been only partly met.") in strip_whitespace(
-            extract_pdf_text(third_pdf.read_bytes())
-        )
+    statements = (
+        f"Supplement {second} added 3 members.",
+        "1 member has withdrawn",
+        "no longer speaks for 1 signatory",
+        "The letter now has the support of 10 members.",
+    )
+    anonymous = coalition.anonymous
+    for pdf, expected in ((first_pdf, statements), (second_pdf, [f"adds members to letter {first}"])):
         anonymous.opens("/verify")
-        anonymous.uploads_file("Letter PDF", third_pdf)
+        anonymous.uploads_file("Letter PDF", pdf)
         anonymous.clicks("Verify file")
-        anonymous.sees("This file is genuine", f"Follow-up to our letter {first}")
+        anonymous.sees("This file is genuine", *expected)
+    for path in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
+        anonymous.opens(path)
+        anonymous.sees(*statements)
+    anonymous.sees("10 companies have signed", withdrawn, *joined)
+    axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
+    assert pages.axe(anonymous.page, axe, first) + pages.check_overflow(anonymous.page, first) == []
+
+    pdf_text = strip_whitespace(extract_pdf_text(second_pdf.read_bytes()))
+    count = "Members joining: 3. Withdrawn so far: 1. Total as of this supplement: 10."
+    assert [item for item in (first, count, *joined) if strip_whitespace(item) not in pdf_text] == []
+
+    response = anonymous.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
+    kit = zipfile.ZipFile(io.BytesIO(response.body()))
+    assert [kit.read(pdf.name) == pdf.read_bytes() for pdf in (first_pdf, second_pdf)] == [True, True]
+    records = [json.loads(kit.read(f"{item}.record.public.json")) for item in (first, second)]
+    named = [item["names"]["en"] for record in records for item in record["signatories"]["named"]]
+    named.remove(withdrawn)
+    assert kit.read("signatories.en.txt").decode().splitlines() == named
+
+    logged = defaultdict(list)
+    for entry in db.read(log.list_log_entries, _staff(Role.case_manager), limit=200):
+        logged[entry.kind].append(entry.content["payload"])
+    later, earlier = logged["letters:letter:issued"]
+    assert (later["supplements"], later["revision"]) == (first, earlier["revision"])
+    assert later["editions"]["public"]["file"] == digest_bytes(second_pdf.read_bytes())
+    assert [item["members"] for item in logged["letters:withdrawal:entered"]] == [
+        [coalition.leaver.member_id]
+    ]
+    assert {item["channel"] for item in logged["correspondence:delivery:confirmed"]} == {
+        "email",
+        "registered_post",
+    }
+
+    third_pdf = issue_follow_up(coalition, follow_up)
+    assert strip_whitespace("Demand 1 has been only partly met.") in strip_whitespace(
+        extract_pdf_text(third_pdf.read_bytes())
+    )
+    anonymous.opens("/verify")
+    anonymous.uploads_file("Letter PDF", third_pdf)
+    anonymous.clicks("Verify file")
+    anonymous.sees("This file is genuine", f"Follow-up to our letter {first}")

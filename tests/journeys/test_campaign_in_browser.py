@@ -15,6 +15,7 @@ from portal.drafting.composition.brief_parser import dump_toml
 from portal.rehearsal import demo, scenario
 from tests.journeys.people import Person, open_user_browser
 from tests.journeys.setup_steps import load_example
+from tests.support.audit.wishes import Wishes
 from tests.support.programs import require_program
 from tests.support.servers import ROOT, RunningPortal, running_portal
 
@@ -30,13 +31,13 @@ Le Phare aux étoiles,,映画,2019
 
 
 @pytest.fixture
-def empty_portal(tmp_path: Path) -> Iterator[RunningPortal]:
-    with running_portal(tmp_path / "portal") as running:
+def portal(tmp_path: Path) -> Iterator[RunningPortal]:
+    with running_portal(tmp_path / "portal", demo=True) as running:
         yield running
 
 
 def test_campaign_runs_in_browser_from_setup_to_verified_letter(
-    browser: Browser, empty_portal: RunningPortal, tmp_path: Path
+    browser: Browser, empty_portal: RunningPortal, tmp_path: Path, wishes: Wishes
 ):
     def open_browser(name: str, email: str) -> Person:
         return open_user_browser(browser, empty_portal.url, name=name, email=email, password=PASSWORD)
@@ -63,7 +64,7 @@ def test_campaign_runs_in_browser_from_setup_to_verified_letter(
     write_letter_and_publish_revision(sakura, tmp_path)
     open_vote(sakura)
     mark_revision_as_read(naoko)
-    sign_letter(naoko)
+    sign_letter(naoko, wishes)
 
     close_vote(sakura)
     countersign(makoto)
@@ -235,7 +236,7 @@ def open_issued_letter(sakura: Person) -> None:
 def countersign(makoto: Person) -> None:
     makoto.opens_email("Please countersign")
     makoto.follows_email_link("/rounds/")
-    makoto.sees("Takahashi Eizo Inc.", "Preview letter (PDF)")
+    makoto.sees("Takahashi Eizo Inc.", "Preview recipient edition (PDF, confidential)")
     makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
     makoto.clicks("Countersign and issue")
     makoto.sees("Letter issued.", "FCA-")
@@ -298,13 +299,15 @@ def mark_revision_as_read(naoko: Person) -> None:
     naoko.sees("Revision marked as read.")
 
 
-def sign_letter(naoko: Person) -> None:
+def sign_letter(naoko: Person, wishes: Wishes) -> None:
     naoko.opens_email("Please review and sign")
     naoko.follows_email_link("/rounds/")
     naoko.page.get_by_text(naoko.translate("About signing")).click()
     naoko.sees(
         "Takahashi Eizo Inc.", "髙橋映像株式会社", "General Counsel, power of attorney of 1 April 2026"
     )
+    naoko.chooses("Name us publicly")
+    wishes.choose("Takahashi Eizo Inc.", "public")
     naoko.fills("Your password", "not her password")
     naoko.clicks("Approve and sign")
     naoko.sees("Your answer was not sent.")
@@ -368,19 +371,17 @@ def in_japanese(english: str) -> str:
 
 
 @pytest.mark.soak
-def test_a_member_signs_off_in_japanese(browser: Browser, tmp_path: Path):
-    with running_portal(tmp_path / "portal", demo=True) as portal:
-        shota = open_user_browser(
-            browser, portal.url, email=demo.FEATURED_EMAILS[1], password=scenario.PASSWORD
-        )
-        shota.opens("/")
-        shota.clicks("日本語")
-        shota.translate = in_japanese
-        assert shota.page.locator("html").get_attribute("lang") == "ja"
-        sign_in_in_japanese(shota)
-        view_works_in_japanese(shota)
-        sign_letter_in_japanese(shota)
-        assert shota.browser_errors == []
+def test_a_member_signs_off_in_japanese(browser: Browser, portal: RunningPortal, wishes: Wishes):
+    shota = open_user_browser(browser, portal.url, email=demo.FEATURED_EMAILS[1], password=scenario.PASSWORD)
+    shota.opens("/")
+    shota.clicks("日本語")
+    shota.translate = in_japanese
+    assert shota.page.locator("html").get_attribute("lang") == "ja"
+    sign_in_in_japanese(shota)
+    view_works_in_japanese(shota)
+    sign_letter_in_japanese(shota)
+    wishes.choose("銀河ほたる動画株式会社", "addressee")
+    assert shota.browser_errors == []
 
 
 def sign_in_in_japanese(shota: Person) -> None:

@@ -94,7 +94,7 @@ def installation(request, tmp_path):
     db.set_database(None)
 
 
-def test_campaign_runs_over_http_from_setup_to_verified_letter(installation):
+def test_campaign_runs_over_http_from_setup_to_verified_letter(installation, wishes):
     app, first_invitation = installation
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
@@ -105,6 +105,7 @@ def test_campaign_runs_over_http_from_setup_to_verified_letter(installation):
         submit_works(signer, campaign)
     vote = open_vote(staff, publish_draft(staff, campaign))
     for signer in signers:
+        wishes.choose(COMPANIES[signer.email][0], APPROVAL["naming"], APPROVAL["listing"])
         signer.follow_mail("/rounds/").submit_form(**APPROVAL, password=PASSWORD)
         assert "This is your receipt" in signer.text
     staff.open_page(vote).submit_form(f"{vote}/close")
@@ -129,7 +130,7 @@ def test_campaign_runs_over_http_from_setup_to_verified_letter(installation):
 
 
 @pytest.mark.integration
-def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(installation):
+def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(installation, wishes):
     app, first_invitation = installation
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
@@ -141,6 +142,7 @@ def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(installati
     staff.submit_form(**{"remove-all": "1"})
     staff.submit_form(lines=f"Takahashi Eizo Inc., Naoko, {signer.email}").submit_form(send="1")
     status = staff.path
+    wishes.choose("Takahashi Eizo Inc.", "public")
     signer.open_page(f"{status}/sign").submit_form(
         decision="approve", text="y", mandate="y", naming="public", password=PASSWORD
     )

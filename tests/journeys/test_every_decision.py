@@ -21,6 +21,7 @@ from tests.browser.site import Site, site
 from tests.journeys.keyboard import KeyboardUser
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.scenario import CONSENTS
+from tests.support.audit.wishes import Wishes
 
 pytestmark = pytest.mark.browser
 
@@ -53,19 +54,20 @@ def open_keyboard_user(
     ],
 )
 def test_each_voting_decision_can_be_submitted_by_keyboard(
-    browser: Browser, voting: Site, decision: str, receipt: str, width: int, language: str
+    browser: Browser, voting: Site, wishes: Wishes, decision: str, receipt: str, width: int, language: str
 ) -> None:
     user = open_keyboard_user(browser, voting, width, language)
     user.opens(voting.path("/rounds/*") + "/sign")
-    if decision == "Sign":
+    approves = receipt.startswith("Signed")
+    if approves:
         user.ticks("Name us to the recipients only")
-    else:
+        wishes.choose("銀河ほたる動画株式会社", "addressee")
+    if decision != "Sign":
         user.goes_to(
             user.page.get_by_text(user.translate("Other answers")).element_handle(), "the other answers"
         )
         user.page.keyboard.press("Enter")
         user.ticks(decision)
-    approves = receipt.startswith("Signed")
     assert user.page.get_by_label(user.translate("Name us publicly"), exact=True).is_visible() == approves
     if "reservation" in receipt:
         user.types("Your reservation", "「穏やかに」")

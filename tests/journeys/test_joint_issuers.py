@@ -15,6 +15,8 @@ from tests.journeys.test_campaign_over_http import (
     set_up_association,
 )
 from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.audit.wishes import Wishes
+from tests.support.signing import read_submission
 from tests.upgrade.client import CODE_PATTERN, Browser, find_in_outbox
 
 pytestmark = pytest.mark.integration
@@ -27,9 +29,16 @@ SIGNERS = {
 }
 
 
-def sign(signer: User, **fields: str) -> None:
+def choose_naming(signer: User, wishes: Wishes, naming: str) -> dict[str, str]:
+    """Record a choice for the company whose signing page is open, and return it as form data."""
+    heading = lxml.html.fromstring(signer.response.text).xpath("string(//*[@id='answer']/h2)")
+    wishes.choose(heading.removeprefix("Sign for "), naming)
+    return {"naming": naming}
+
+
+def sign(signer: User, wishes: Wishes, naming: str = "public", **fields: str) -> None:
     """Submit the signing form and confirm it with the emailed code."""
-    signer.submit_form(**fields)
+    signer.submit_form(**choose_naming(signer, wishes, naming), **fields)
     run_worker(signer.app)
     outbox = signer.app.extensions["rensho-settings"].outbox_dir
     signer.submit_form(email_code=find_in_outbox(outbox, signer.email, CODE_PATTERN))
@@ -39,9 +48,8 @@ def sign(signer: User, **fields: str) -> None:
 def press(user: User, label: str) -> str:
     """Submit the form of the button with this label, and return the path that it was posted to."""
     (button,) = lxml.html.fromstring(user.response.text).xpath("//button[contains(., $label)]", label=label)
-    form = next(button.iterancestors("form"))
-    path = button.get("formaction") or form.action
-    user.open_page(path, method="POST", data=dict(form.form_values()) | {"password": PASSWORD})
+    path, values = read_submission(button)
+    user.open_page(path, method="POST", data=values | {"password": PASSWORD})
     return path
 
 
@@ -58,12 +66,13 @@ def send_letter(staff: User) -> None:
     staff.open_page(review).submit_form(send="1")
 
 
-def test_joint_issuers_sign_by_link_and_are_published_as_equals(installation):  # noqa: F811
+def test_joint_issuers_sign_by_link_and_are_published_as_equals(installation, wishes):  # noqa: F811
     app, first_invitation = installation
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)
     send_letter(staff)
+    wishes.issuers |= {"Northgate Printers Guild", "青空出版協会"}
     status = staff.path
     sam, shota, aiko = (User(app, email).follow_mail("/sign/") for email in SIGNERS)
     assert ["sign as a joint issuer" in signer.text for signer in (sam, aiko)] == [True, False]
@@ -72,10 +81,10 @@ def test_joint_issuers_sign_by_link_and_are_published_as_equals(installation):  
     assert "Northgate Printers Guild" in preview
     assert "Harbour Press" not in preview
 
-    sign(sam, title="Chair")
-    sign(aiko, title="Counsel", naming="unnamed")
+    sign(sam, wishes, title="Chair")
+    sign(aiko, wishes, title="Counsel", naming="unnamed")
     assert "Quorum not met" in staff.open_page(status).text
-    sign(shota, title="理事長", latin_name="Shota Kawahara")
+    sign(shota, wishes, title="理事長", latin_name="Shota Kawahara")
     assert "Joint issuers" in officer.follow_mail("/rounds/").text
     press(officer, "Countersign and issue")
     run_worker(app)

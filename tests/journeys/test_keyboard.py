@@ -28,6 +28,7 @@ from tests.journeys.setup_steps import (
     publish_first_draft,
 )
 from tests.journeys.wording import propose_through_word, propose_wording
+from tests.support.audit.wishes import Wishes
 from tests.support.sessions import next_code
 
 pytestmark = pytest.mark.browser
@@ -48,7 +49,7 @@ def open_keyboard_user(browser: Browser, portal: Site, screen: str) -> KeyboardU
 
 @pytest.mark.parametrize("screen", SCREENS if SOAK else ["320 px"])
 def test_member_can_go_from_invitation_to_receipt_by_keyboard(
-    browser: Browser, portal: Site, tmp_path: Path, screen: str
+    browser: Browser, portal: Site, tmp_path: Path, screen: str, wishes: Wishes
 ) -> None:
     staff = create_staff()
     create_officer()
@@ -60,7 +61,7 @@ def test_member_can_go_from_invitation_to_receipt_by_keyboard(
     revision = publish_first_draft(staff, campaign_id)
     review_draft(naoko, tmp_path)
     open_vote(staff, revision)
-    sign_letter(naoko)
+    sign_letter(naoko, wishes)
     switch_language_and_sign_out(naoko)
     verify_unknown_file(naoko, tmp_path)
 
@@ -136,10 +137,11 @@ def add_comment(naoko: KeyboardUser) -> None:
     naoko.presses("Back to revision 1")
 
 
-def sign_letter(naoko: KeyboardUser) -> None:
+def sign_letter(naoko: KeyboardUser, wishes: Wishes) -> None:
     naoko.presses("Letters")
     naoko.presses("Review and sign")
     naoko.ticks("Name us publicly")
+    wishes.choose("Takahashi Eizo Inc.", "public")
     naoko.types("Your password", "not her password")
     naoko.presses("Approve and sign")
     naoko.sees("Your answer was not sent.")

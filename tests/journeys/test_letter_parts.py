@@ -37,7 +37,7 @@ def assert_in_order(text: str, *parts: str) -> None:
         text = text.partition(part)[2]
 
 
-def test_image_and_parts_reach_the_personal_link_and_the_public_page(installation):  # noqa: F811
+def test_image_and_parts_reach_the_personal_link_and_the_public_page(installation, wishes):  # noqa: F811
     app, first_invitation = installation
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
@@ -59,7 +59,7 @@ def test_image_and_parts_reach_the_personal_link_and_the_public_page(installatio
     query = link_url.partition("?")[2]
     other_query = f"of={app.extensions['rensho-house'].files.put(make_image(colour='red'))}"
     assert anonymous.get(link_url.replace(query, other_query)).status_code == 404
-    sign(sam, title="Chair")
+    sign(sam, wishes, title="Chair")
     assert sam.download_file(f"/drafts/image?{query}") == image
 
     officer.follow_mail("/rounds/")

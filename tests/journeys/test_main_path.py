@@ -11,10 +11,10 @@ import pytest
 from portal.core.i18n.messages import msg
 from portal.identity.mfa import totp
 from tests.drafting.letters import ENGLISH, JAPANESE
+from tests.journeys.auditing import NAMING_LABELS
 from tests.journeys.counting import CountingUser, Counts, Mailboxes
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.support.programs import npm_packages
-from tests.support.servers import running_portal
 
 pytestmark = pytest.mark.browser
 
@@ -40,7 +40,7 @@ SIGN_LINK, CODE = r"http://\S+/sign/\S+", r"(?m)^\s*\d{6}\s*$"
 class Journey:
     """An installation, its mail and its users. With ``plain``, they use the keyboard and no JavaScript."""
 
-    def __init__(self, browser, portal, folder, language, *, plain):
+    def __init__(self, browser, portal, folder, language, wishes, *, plain):
         self.browser, self.portal, self.folder, self.language, self.plain = (
             browser,
             portal,
@@ -48,6 +48,7 @@ class Journey:
             language,
             plain,
         )
+        self.wishes = wishes
         self.mail, self.users = Mailboxes(portal.data / "outbox"), []
         self.axe = "" if plain else (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
 
@@ -101,6 +102,10 @@ class Journey:
         secretary.fill("Personal message (optional)", "Please reply this week.")
         secretary.press("Send for signature")
 
+    def choose_naming(self, user, company, naming="public"):
+        user.tick(NAMING_LABELS[naming])
+        self.wishes.choose(company, naming)
+
     def sign(self, email, *, works=False, checked=False):
         member = self.add_user(email, checked=checked, viewport=PHONE)
         subject = msg("Please review and sign: %(subject)s", subject="").render(self.language)
@@ -117,6 +122,9 @@ class Journey:
             member.press("Upload")
             member.press("Submit this list")
         member.fill("Your job title", "General Counsel")
+        self.choose_naming(
+            member, LATE_COMPANY if email == LATE_EMAIL else SIGNERS[email].rpartition(", ")[0]
+        )
         member.press("Approve and sign")
         if not works:
             member.enter_credential("Six-digit code", self.mail.take(email, CODE)[0])
@@ -140,7 +148,7 @@ class Journey:
 
     def _read_letter(self, user):
         return extract_pdf_text(
-            user.download("Download letter (PDF)", self.folder / "letter.pdf").read_bytes()
+            user.download("Download public edition (PDF)", self.folder / "letter.pdf").read_bytes()
         )
 
 
@@ -158,16 +166,15 @@ def report(row, counts):
 
 
 @pytest.fixture
-def start(browser, tmp_path, portal_env):
+def start(browser, tmp_path, empty_portal, wishes):
     """Yield a function that starts a journey. Afterwards, assert that no user met a problem."""
     journeys = []
-    with running_portal(tmp_path / "portal", **portal_env) as portal:
 
-        def start(language="en", *, plain=False):
-            journeys.append(Journey(browser, portal, tmp_path, language, plain=plain))
-            return journeys[-1]
+    def start(language="en", *, plain=False):
+        journeys.append(Journey(browser, empty_portal, tmp_path, language, wishes, plain=plain))
+        return journeys[-1]
 
-        yield start
+    yield start
     assert [problem for journey in journeys for user in journey.users for problem in user.problems] == []
 
 

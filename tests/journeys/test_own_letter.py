@@ -62,7 +62,7 @@ def press(person, label):
     person.page.get_by_role("toolbar").last.get_by_role("button", name=label, exact=True).click()
 
 
-def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path):
+def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path, wishes):
     staff = setup_steps.create_staff()
     setup_steps.create_officer()
     member = db.run(
@@ -102,6 +102,8 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
     letter_id = setup_steps.get_only_id(portal, "letter")
     round_ = setup_steps.open_vote(staff, db.read(drafting.get_letter, staff, letter_id=letter_id).latest)
     naoko.opens(f"/rounds/{round_.id}/sign")
+    naoko.chooses("Name us publicly")
+    wishes.choose("Takahashi Eizo Inc.", "public")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
     sakura.opens(f"/rounds/{round_.id}")

@@ -35,6 +35,7 @@ from tests.journeys.setup_steps import (
     open_vote,
     publish_first_draft,
 )
+from tests.support.audit.wishes import Wishes
 from tests.support.sessions import next_code
 
 pytestmark = [pytest.mark.soak, pytest.mark.browser]
@@ -67,7 +68,7 @@ class Loads:
 
 
 def test_member_goes_from_invitation_to_signature_in_12_page_loads(
-    browser: Browser, portal: Site, tmp_path: Path
+    browser: Browser, portal: Site, tmp_path: Path, wishes: Wishes
 ) -> None:
     """Accept, take part, submit works, read the draft and sign."""
     staff = create_staff()
@@ -78,7 +79,7 @@ def test_member_goes_from_invitation_to_signature_in_12_page_loads(
     loads = Loads(naoko.page)
     accept_and_submit_works(naoko, link, tmp_path)
     open_vote(staff, publish_first_draft(staff, campaign_id))
-    sign_letter(naoko)
+    sign_letter(naoko, wishes)
     print(loads)
     assert naoko.browser_errors == []
     assert len(loads.requests) <= MAX_MEMBER_LOADS, str(loads)
@@ -100,10 +101,12 @@ def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
     naoko.sees("2 works submitted")
 
 
-def sign_letter(naoko: Person) -> None:
+def sign_letter(naoko: Person, wishes: Wishes) -> None:
     naoko.clicks("Letters")
     naoko.clicks("Review and sign")
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
+    naoko.chooses("Name us publicly")
+    wishes.choose("Takahashi Eizo Inc.", "public")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
     naoko.sees("This is your receipt.", "Signed")

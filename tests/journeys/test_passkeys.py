@@ -24,6 +24,7 @@ from tests.journeys.setup_steps import (
     open_vote,
     publish_first_draft,
 )
+from tests.support.audit.wishes import Wishes
 
 pytestmark = pytest.mark.browser
 
@@ -105,7 +106,9 @@ def sign_in_with_passkey(naoko: Person) -> None:
 
 
 @pytest.mark.asvs("6.3.3")
-def test_passkey_can_sign_in_sign_letter_and_be_replaced_after_loss(browser: Browser, portal: Site) -> None:
+def test_passkey_can_sign_in_sign_letter_and_be_replaced_after_loss(
+    browser: Browser, portal: Site, wishes: Wishes
+) -> None:
     staff = create_staff()
     create_officer()
     campaign_id = invite_member_to_campaign(staff)
@@ -115,7 +118,7 @@ def test_passkey_can_sign_in_sign_letter_and_be_replaced_after_loss(browser: Bro
     naoko.sees("Your company is taking part.")
     invite_colleague_with_passkey(naoko, get_only_id(portal, "member"))
     open_vote(staff, publish_first_draft(staff, campaign_id))
-    sign_letter_with_passkey(naoko)
+    sign_letter_with_passkey(naoko, wishes)
     assert get_signoff_factors(portal) == ["passkey"]
     lose_passkey_and_recover(naoko, phone, recovery_codes[0])
     remove_lost_passkey(naoko)
@@ -132,9 +135,11 @@ def invite_colleague_with_passkey(naoko: Person, member_id: str) -> None:
     naoko.sees("Invitation sent to haru@takahashi.example.")
 
 
-def sign_letter_with_passkey(naoko: Person) -> None:
+def sign_letter_with_passkey(naoko: Person, wishes: Wishes) -> None:
     naoko.clicks("Letters")
     naoko.clicks("Review and sign")
+    naoko.chooses("Name us publicly")
+    wishes.choose("Takahashi Eizo Inc.", "public")
     # The form can approve or decline, so the passkey does not submit it.
     naoko.page.get_by_role("button", name="Confirm with passkey").click()
     naoko.page.get_by_text("Identity confirmed. You can now submit the form.").wait_for()

@@ -14,8 +14,9 @@ from tests.journeys.test_campaign_over_http import (
     run_worker,
     set_up_association,
 )
-from tests.journeys.test_joint_issuers import LETTER, press
+from tests.journeys.test_joint_issuers import LETTER, choose_naming, press
 from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.audit.wishes import Wishes
 from tests.upgrade.client import CODE_PATTERN, Browser, find_in_outbox
 
 pytestmark = pytest.mark.integration
@@ -52,17 +53,19 @@ def check_against_list(staff: User, campaign: str) -> None:
     run_worker(staff.app)
 
 
-def sign_from_new_browser(signer: User, **fields: str) -> str:
+def sign_from_new_browser(signer: User, wishes: Wishes, naming: str) -> str:
     """Sign with the link and a code, and return the text of the confirmation page."""
     signer = User(signer.app, signer.email).follow_mail("/sign/")
     assert "appear in the list “Open Shelf”" in signer.text
-    confirmation = enter_code(signer.submit_form(title="Counsel", **fields)).text
+    confirmation = enter_code(
+        signer.submit_form(title="Counsel", **choose_naming(signer, wishes, naming))
+    ).text
     press(signer, "Confirm and sign")
     assert signer.path.startswith("/signoffs/")
     return confirmation
 
 
-def test_letter_cites_published_list_with_confirmed_matches_of_named_members(installation):  # noqa: F811
+def test_letter_cites_published_list_with_confirmed_matches_of_named_members(installation, wishes):  # noqa: F811
     app, first_invitation = installation
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
@@ -84,9 +87,9 @@ def test_letter_cites_published_list_with_confirmed_matches_of_named_members(ins
     sam.submit_form(key=key, do="confirm")
 
     status = staff.open_page(review).submit_form(cites_list="y", send="1").path
-    confirmation = sign_from_new_browser(sam)
+    confirmation = sign_from_new_browser(sam, wishes, "public")
     assert re.search("2 of your works will be marked.* Salt Meadow Copper Moon Only", confirmation)
-    assert "1 of your works will be marked" in sign_from_new_browser(aiko, naming="unnamed")
+    assert "1 of your works will be marked" in sign_from_new_browser(aiko, wishes, "unnamed")
     press(officer.open_page(status), "Countersign and issue")
     run_worker(app)
 

@@ -134,11 +134,16 @@ def submit_list(journey, user, company):
     upload_list(journey, user, company)
 
 
-def sign(journey, user, *, naming=None, has_code=False):
-    """Sign with the defaults, apart from *naming*. After a code, the page first shows the company's list."""
+def sign(journey, user, company, *, naming=None, has_code=False):
+    """Sign with the defaults, apart from *naming*. After a code, the page first shows the company's list.
+
+    Without *naming*, a hurried signer takes the first option, which must not replace the earlier choice.
+    """
     user.fill("Your job title", "General Counsel")
     if naming:
-        user.tick(naming)
+        journey.choose_naming(user, company.name, naming)
+    else:
+        user.tick("Name us publicly")
     user.press("Approve and sign")
     if not has_code:
         enter_code(journey, user, "Confirm and sign")
@@ -259,6 +264,7 @@ def replace_signer(journey, secretary, company):
     secretary.fill("Name", company.signer)
     secretary.fill("Email address", company.email)
     secretary.press("Send request")
+    journey.wishes.replace_links(former_signer.email)
     former_signer.open(former_signer.page.url)
     assert former_signer.problems.pop().startswith("404 ")
 
@@ -301,6 +307,7 @@ def send_to_recipient(journey, secretary, relay):
     secretary.take_counts()
     secretary.press("Send to recipient")
     secretary.fill("To", RECIPIENT)
+    journey.wishes.recipients.add(RECIPIENT)
     with secretary.page.expect_request(lambda request: request.method == "POST") as submission:
         secretary.press("Send letter")
     counts = secretary.take_counts()
@@ -336,26 +343,26 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, 
     status = accept_and_send(secretary)
 
     delegate_list(journey, northgate)
-    for company, naming in ((harbour, None), (kumo, "Do not name us"), (phare, None)):
+    for company, naming in ((harbour, "public"), (kumo, "unnamed"), (phare, "public")):
         user = open_email(journey, company, PLEASE_SIGN)
         submit_list(journey, user, company)
-        sign(journey, user, naming=naming, has_code=True)
+        sign(journey, user, company, naming=naming, has_code=True)
     declare_joint_ownership(user)
     correct_typo(secretary, status)
     secretary.see("3 of 6 signed")
 
     status = change_sentence(secretary)
     replace_signer(journey, secretary, phare)
-    sign(journey, open_email(journey, phare, PLEASE_SIGN))
+    sign(journey, open_email(journey, phare, PLEASE_SIGN), phare)
     for company, naming in (
         (harbour, None),
         (kumo, None),
-        (northgate, "Name us to the recipients only"),
-        (aoba, None),
+        (northgate, "addressee"),
+        (aoba, "public"),
     ):
         user = open_email(journey, company, SIGN_AGAIN)
         user.see(REASON)
-        sign(journey, user, naming=naming)
+        sign(journey, user, company, naming=naming)
     declare_joint_ownership(user)
     decline(journey, delta)
 
@@ -374,6 +381,7 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, 
     user.press("Remove our name from the public page")
     user.press("Remove name")
     user.press("Public page")
+    journey.wishes.remove_name(harbour.name, user.page.url.removeprefix(journey.portal.url))
     user.see("5 companies have signed")
     page_text = user.page.locator("main").inner_text()
     assert [company for company in companies if company.name in page_text] == [aoba, phare]

@@ -64,6 +64,7 @@ def ask_to_sign(journey, company, url, *, is_public_page=False):
     user.fill("Your name", company.signer)
     user.fill("Your job title", "Chair")
     user.fill("Your work email address", company.email)
+    journey.choose_naming(user, company.name)
     user.press("Approve and sign")
     enter_code(journey, user, "Confirm and sign")
     user.see("Your request has been sent")
@@ -174,7 +175,7 @@ def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_i
     supporters = tide.page.locator("#supporters").inner_text()
     assert list_named(supporters.partition("Added on")[2]) == [VALLEY, KUMO]
     assert supporters.count(LOCATION) == 4
-    assert tide.page.request.get(get_url(tide, "Download PDF")).body() == original
+    assert tide.page.request.get(get_url(tide, "Download public edition (PDF)")).body() == original
     secretary.open(journey.portal.url)
     secretary.see("6 signatories in all")
 

@@ -15,6 +15,7 @@ from tests.identity.sso.conftest import setup
 from tests.identity.sso.test_certified_provider import portal as company
 from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows, make_anonymous_actor
 from tests.journeys.people import Person, open_user_browser
+from tests.support.db_snapshots import mark_as_migrated
 
 __all__ = ["company", "setup"]
 pytestmark = pytest.mark.browser
@@ -24,6 +25,7 @@ PASSWORD = "four ginkgo leaves on my desk"
 @pytest.fixture
 def user(browser: Browser, company: SsoWorld) -> Iterator[Person]:
     """Yield a browser user who is signed in neither to the portal nor to the provider."""
+    mark_as_migrated(db.get_database())
     person = open_user_browser(browser, company.url, email="aya@mizuki.example", password=PASSWORD)
     yield person
     # The provider's own pages load an external font, which this browser cannot reach.

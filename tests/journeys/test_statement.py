@@ -17,6 +17,7 @@ from tests.journeys.test_campaign_over_http import (
 )
 from tests.journeys.test_joint_issuers import press, sign
 from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.audit.wishes import Wishes
 from tests.upgrade.client import Browser, find_in_outbox
 
 pytestmark = pytest.mark.integration
@@ -57,16 +58,16 @@ def send_statement(staff: User) -> None:
     staff.open_page(review).submit_form(send="1")
 
 
-def add_late_signer(staff: User, officer: User, late: User, issue: str) -> None:
+def add_late_signer(staff: User, officer: User, late: User, issue: str, wishes: Wishes) -> None:
     staff.open_page(f"{issue}/supplements").follow_link("/signers$").submit_form(**{"continue": "1"})
     staff.submit_form(send="1")
     status = staff.path
-    sign(late.follow_mail("/sign/"), title="Director")
+    sign(late.follow_mail("/sign/"), wishes, title="Director")
     press(officer.open_page(status), "Countersign and add")
     run_worker(staff.app)
 
 
-def test_statement_is_issued_in_one_edition_then_published_and_verified(installation):  # noqa: F811
+def test_statement_is_issued_in_one_edition_then_published_and_verified(installation, wishes):  # noqa: F811
     app, first_invitation = installation
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
@@ -75,9 +76,9 @@ def test_statement_is_issued_in_one_edition_then_published_and_verified(installa
     send_statement(staff)
     status = staff.path
     sam, aiko, lee = (User(app, email).follow_mail("/sign/") for email in SIGNERS)
-    sign(sam, title="Chair")
+    sign(sam, wishes, title="Chair")
     check_pages(staff.open_page(status), sam, aiko)
-    sign(aiko, title="Counsel", naming="unnamed")
+    sign(aiko, wishes, title="Counsel", naming="unnamed")
     press(staff.open_page(status), "Close signing now")
     check_pages(officer.open_page(status))
     press(officer, "Countersign and issue")
@@ -106,7 +107,7 @@ def test_statement_is_issued_in_one_edition_then_published_and_verified(installa
     folders = {name.partition("/")[0] for name in zipfile.ZipFile(io.BytesIO(bundle)).namelist()}
     assert folders == {"README.txt", "association", "checking", "public"}
 
-    add_late_signer(staff, officer, lee, issue)
+    add_late_signer(staff, officer, lee, issue, wishes)
     public = Browser(app).open_page(f"/letters/{reference}")
     assert "3 companies have signed" in public.text
     assert f"issued the statement {reference}" in public.response.text

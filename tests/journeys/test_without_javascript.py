@@ -19,6 +19,7 @@ from tests.journeys.setup_steps import (
     mailed_link,
     publish_first_draft,
 )
+from tests.support.audit.wishes import Wishes
 from tests.support.sessions import next_code
 
 pytestmark = pytest.mark.browser
@@ -42,7 +43,7 @@ def open_browser(browser: Browser, portal: Site, name: str, email: str) -> Perso
 
 
 def test_member_and_staff_reach_quorum_without_javascript(
-    browser: Browser, portal: Site, tmp_path: Path
+    browser: Browser, portal: Site, tmp_path: Path, wishes: Wishes
 ) -> None:
     staff = create_staff()
     create_officer()
@@ -52,7 +53,7 @@ def test_member_and_staff_reach_quorum_without_javascript(
     accept_and_submit_works(naoko, mailed_link(portal, EMAIL), tmp_path)
     revision = publish_first_draft(staff, campaign_id)
     visit_main_pages_and_open_vote(sakura)
-    read_and_sign_letter(naoko)
+    read_and_sign_letter(naoko, wishes)
     assert_quorum_is_shown(sakura)
     naoko.clicks("日本語")
     assert naoko.page.locator("html").get_attribute("lang") == "ja"
@@ -89,13 +90,15 @@ def visit_main_pages_and_open_vote(sakura: Person) -> None:
     sakura.sees("Letter sent for signature.")
 
 
-def read_and_sign_letter(naoko: Person) -> None:
+def read_and_sign_letter(naoko: Person, wishes: Wishes) -> None:
     naoko.clicks("Letters")
     naoko.clicks("Letter")
     naoko.clicks("Mark as read")
     naoko.sees("Revision marked as read.")
     naoko.clicks("Letters")
     naoko.clicks("Review and sign")
+    naoko.chooses("Name us publicly")
+    wishes.choose("Takahashi Eizo Inc.", "public")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
     naoko.sees("This is your receipt.", "Signed")

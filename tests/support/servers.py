@@ -8,7 +8,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from playwright.sync_api import Browser, sync_playwright
@@ -33,6 +33,7 @@ class RunningPortal:
     data: Path
     output: str
     pid: int = 0
+    settings: dict[str, str] = field(default_factory=dict)
 
 
 @contextmanager
@@ -51,7 +52,7 @@ def running_portal(
     settings = {"RENSHO_DATA": str(data), "PORT": str(port), "RENSHO_DEMO": "yes" if demo else "no", **env}
     command = [sys.executable, "-m", "portal", "up", "--workers", str(workers)]
     with running_server(command, log, build_environment(**settings), seconds=seconds) as process:
-        yield RunningPortal(f"http://localhost:{port}", data, log.read_text(), process.pid)
+        yield RunningPortal(f"http://localhost:{port}", data, log.read_text(), process.pid, settings)
 
 
 @contextmanager

@@ -235,13 +235,13 @@ def cached_migrations(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None
         yield
 
 
+def verify_without_sandbox(path: Path, **options):
+    limits = {"seconds", "megabytes", "wait_seconds", "sandbox"}
+    return verify_bytes(path.read_bytes(), **{k: v for k, v in options.items() if k not in limits})
+
+
 @pytest.fixture
 def verify_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
     """Verify letters without the sandbox, whose subprocess takes over a second to start."""
-
-    def verify(path: Path, **options):
-        limits = {"seconds", "megabytes", "wait_seconds", "sandbox"}
-        return verify_bytes(path.read_bytes(), **{k: v for k, v in options.items() if k not in limits})
-
-    monkeypatch.setattr("portal.letters.verification.service.verify_in_subprocess", verify)
+    monkeypatch.setattr("portal.letters.verification.service.verify_in_subprocess", verify_without_sandbox)
     monkeypatch.setattr("portal.rehearsal.schema.has_spare_core", lambda: False)
