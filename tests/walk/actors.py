@@ -10,7 +10,7 @@ from random import Random
 
 from tests.walk import goals
 from tests.walk.browser import Browser, Offer, Page
-from tests.walk.filling import Entry, Filler
+from tests.walk.filling import Entry, Filler, Pick
 from tests.walk.goals import Goal
 from tests.walk.installation import Installation, Mail
 from tests.walk.people import OUTSIDERS, Cast, Person, Role
@@ -48,6 +48,8 @@ class Tab:
     page: Page | None = None
     typed: dict[str, str] = field(default_factory=dict)
     chosen: dict[str, list[str]] = field(default_factory=dict)
+    picks: tuple[Pick, ...] = ()
+    """The consents selected for the next answer. Unlike other input, they must survive a detour."""
     button: str = ""
     """The label of the last button pressed, other than those of a sign-in."""
 
@@ -69,6 +71,8 @@ class Actors:
     def __init__(self, installation: Installation, seed: int) -> None:
         self.installation, self.random, self.cast = installation, Random(seed), Cast()
         self._filler = Filler(self.random, self.cast, installation.wait)
+        self.is_focused = False
+        """Whether people go straight to their goal, without straying or leaving tabs open."""
         self._stage, self._tabs = "draft", []
         self._signed: set[str] = set()
         self._attempts: Counter[Goal] = Counter()
@@ -201,10 +205,12 @@ class Actors:
         steps_left = _MAX_STEPS_PER_VISIT if tab.goal.labels else 5
         while steps_left > 0:
             goal = goals.SIGN_IN if tab.page and tab.page.is_interruption else tab.goal
-            offer = link or goals.choose_offer(self.random, tab.page, goal, use_counts)
+            offer = link or goals.choose_offer(
+                self.random, tab.page, goal, use_counts, is_focused=self.is_focused
+            )
             if offer is None:
                 return
-            may_linger = goal is not goals.SIGN_IN and self._stage != "draft"
+            may_linger = goal is not goals.SIGN_IN and self._stage != "draft" and not self.is_focused
             if offer.is_post and may_linger and self.random.random() < _INTERRUPTION_RATE:
                 self._tabs.append(tab)
                 return
@@ -227,12 +233,12 @@ class Actors:
             ):
                 second_step = self._take(tab, goal, offer, "opens a second tab and ")
                 yield second_step
-                self._tabs.append(_advance(second_step))
+                self._tabs.append(advance_tab(second_step))
             if goal is not goals.SIGN_IN:
                 steps_left -= 1 if link or goal.wants(offer) or not goal.labels else 4
             is_signed_out = tab.person.is_staff and link is self._home is not None and not result.is_sign_in
             link = result.find_link("//header//a[.='Sign in']") if is_signed_out else None
-            tab = tab if result.is_download else _advance(step)
+            tab = tab if result.is_download else advance_tab(step)
 
     def _take(self, tab: Tab, goal: Goal, offer: Offer, preamble: str) -> Step:
         """Follow the link or fill in and submit the form, then update the walk's state."""
@@ -253,7 +259,12 @@ class Actors:
                 if (text in form_text and name not in entry.abandoned)
                 or any(form_field.name == "kept" for form_field in offer.fields)
             }
-            tab = replace(tab, typed=pending_text | entry.typed, chosen=tab.chosen | entry.values)
+            tab = replace(
+                tab,
+                typed=pending_text | entry.typed,
+                chosen=tab.chosen | entry.values,
+                picks=tab.picks + entry.picks,
+            )
             tab = tab if goal is goals.SIGN_IN else replace(tab, button=offer.label)
             result = tab.browser.submit(offer, entry.values, entry.files)
         sent_at = datetime.now(UTC)
@@ -305,8 +316,9 @@ def _list_mails(person: Person) -> list[Mail]:
     return [mail for mail in person.inbox if mail.links and "invit" not in mail.links[0].path]
 
 
-def _advance(step: Step) -> Tab:
+def advance_tab(step: Step) -> Tab:
     """Return the tab after a step. What was entered stays pending until an action is completed."""
     if step.result.is_completion:
-        return replace(step.tab, page=step.result, typed={}, chosen={})
+        picks = () if "signoffs/receipt.html" in step.result.templates else step.tab.picks
+        return replace(step.tab, page=step.result, typed={}, chosen={}, picks=picks)
     return replace(step.tab, page=step.result)

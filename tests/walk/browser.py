@@ -6,6 +6,7 @@ import io
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from functools import cached_property
 from urllib.parse import urldefrag, urlencode, urljoin, urlsplit
 
@@ -119,6 +120,7 @@ class Page:
     tree: HtmlElement
     templates: frozenset[str]
     was_redirected: bool
+    opened_at: datetime
 
     @property
     def is_download(self) -> bool:
@@ -212,6 +214,12 @@ class Browser:
     def __init__(self, app: Flask) -> None:
         self._app, self._client = app, app.test_client()
 
+    def read_cookie(self) -> str:
+        """Return the content of the session cookie, which holds an answer during a detour."""
+        cookie = self._client.get_cookie(self._app.config["SESSION_COOKIE_NAME"])
+        serializer = self._app.session_interface.get_signing_serializer(self._app)
+        return str(serializer.loads(cookie.value)) if cookie else ""
+
     def follow(self, link: Offer) -> Page:
         return self._load(link.url)
 
@@ -248,7 +256,12 @@ class Browser:
                 response = self._request(url, body)
                 if response.location is None:
                     return Page(
-                        url, response.status_code, _parse(response), frozenset(templates), was_redirected
+                        url,
+                        response.status_code,
+                        _parse(response),
+                        frozenset(templates),
+                        was_redirected,
+                        datetime.now(UTC),
                     )
                 url, was_redirected = urldefrag(urljoin(url, response.location)).url, True
                 body = body if response.status_code == 307 else None

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from tests.walk.actors import Step
-from tests.walk.browser import Values, get_text
-from tests.walk.people import Cast, Role, get_work_title
+from tests.walk.browser import get_text
+from tests.walk.people import Cast, Role
 from tests.walk.records import Records
 
 _MIN_LINK_LIFETIME = timedelta(days=30)
@@ -45,7 +44,7 @@ def check_input(step: Step, records: Records) -> Iterator[str]:
     for name, text in step.tab.typed.items():
         if text in step.result.form_content or text in step.result.recovered_input:
             continue
-        if text not in records.dump():
+        if text not in records.dump() + step.tab.browser.read_cookie():
             yield f"Lost input: {name} is neither in the form nor stored"
         elif name == "message" and step.mails and not any(text in mail.text for mail in step.mails):
             yield "Lost input: the message is in none of the emails"
@@ -84,53 +83,6 @@ def check_notifications(step: Step, cast: Cast) -> Iterator[str]:
         expected = mentioned or (company_emails if _ABOUT_COMPANIES.search(sentence) else recipients)
         if not expected & recipients:
             yield f"No such email was sent: “{sentence}”"
-
-
-_CONSENT_LEVEL = {"unnamed": 0, "withheld": 0, "addressee": 1, "public": 2, False: 0, True: 1}
-
-
-class ConsentCheck:
-    """No approval or edition goes beyond what the company last chose. Leaving a default is not choosing."""
-
-    def __init__(self, records: Records) -> None:
-        self._records = records
-        self._chosen: dict[str, dict[str, Any]] = defaultdict(dict)
-        self._requested: dict[str, Values] = {}
-        """What each visitor chose, which takes effect when staff accept the request."""
-
-    def __call__(self, step: Step) -> Iterator[str]:
-        if step.tab and step.tab.person.role is Role.visitor and step.tab.chosen:
-            self._requested[step.tab.person.email] = step.tab.chosen
-        for signoff in self._records.take_new_rows("signoff"):
-            if signoff.consents:
-                yield from self._check_approval(step, signoff)
-        for edition in self._records.take_new_rows("letter_edition"):
-            yield from self._check_edition(edition)
-
-    def _check_approval(self, step: Step, signoff: Any) -> Iterator[str]:
-        company = self._records.get_company(signoff.member_id)
-        chosen = self._chosen[company]
-        request = signoff.act["evidence"].get("signature_request", {})
-        entered = self._requested[request["sent_to"]] if "accepted_at" in request else step.tab.chosen
-        for name in ("naming", "listing", "corrections"):
-            if (values := entered.get(name)) is not None:
-                chosen[name] = bool(values) if name == "corrections" else values[0]
-        limits = {name: value for name, value in chosen.items() if value != "same"}
-        for name, limit in limits.items():
-            if _CONSENT_LEVEL[signoff.consents.get(name, limit)] > _CONSENT_LEVEL[limit]:
-                yield f"Wider consent: {name} is {signoff.consents[name]}, but {company} last chose {limit}"
-
-    def _check_edition(self, edition: Any) -> Iterator[str]:
-        content, level = self._records.read_edition(edition), _CONSENT_LEVEL[edition.edition]
-        for company, chosen in self._chosen.items():
-            naming = _CONSENT_LEVEL[chosen.get("naming", "public")]
-            if naming < level and company in content:
-                yield f"Wider consent: the {edition.edition} edition names {company}"
-            if (
-                min(naming, _CONSENT_LEVEL.get(chosen.get("listing"), naming)) < level
-                and get_work_title(company) in content
-            ):
-                yield f"Wider consent: the {edition.edition} edition lists works of {company}"
 
 
 def _get_terms(round_: Any) -> dict[str, Any]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from random import Random
@@ -15,6 +15,7 @@ from tests.walk import goals
 from tests.walk.browser import Field, Offer, Page, Upload, Values
 from tests.walk.people import COMPANIES, PASSWORD, Cast, Person, Role, find_company, get_work_title
 
+RECIPIENT_EMAIL = "office@commission.example"
 _LETTER = """\
 # Request for a meeting about the licensing of our members' works
 
@@ -42,7 +43,7 @@ _FREE_TEXT = re.compile(
     r"message|note|reason|reservation|title$|comment|^text$|body|answer|reply|contact_name$"
 )
 _NEVER_CHANGED = re.compile(
-    r"strict|language|translation|prevails|timezone|countersigner|^rule|^column|remove-file|^start$|^part_"
+    r"strict|language|translation|prevails|timezone|countersigner|^rule|^column|remove-file|^start$|^part_|^demand"
 )
 """These would leave Standard assurance or English, or need more than a valid value to make sense."""
 _CHANGE_RATES = {
@@ -53,6 +54,16 @@ _CHANGE_RATES = {
 _DEFAULT_CHANGE_RATE = 0.05
 
 
+@dataclass(frozen=True)
+class Pick:
+    """A consent that someone selected."""
+
+    name: str
+    value: str | bool
+    may_widen: bool
+    """False if the form preselected nothing, and so did not show the company's earlier choice."""
+
+
 @dataclass
 class Entry:
     """What a person entered in a form. Fields that were left at their defaults do not appear."""
@@ -61,6 +72,7 @@ class Entry:
     files: dict[str, Upload] = field(default_factory=dict)
     typed: dict[str, str] = field(default_factory=dict)
     """By field, a piece of the typed text that occurs nowhere else."""
+    picks: tuple[Pick, ...] = ()
     abandoned: set[str] = field(default_factory=set)
     """The fields that belong to another answer than the one being given."""
     addressee: Person | None = None
@@ -82,6 +94,11 @@ class Filler:
     cast: Cast
     wait: Callable[[timedelta], None]
     numbers: itertools.count = field(default_factory=lambda: itertools.count(1001))
+    presets: dict[str, str | None] = field(default_factory=dict)
+    """Values to enter instead of random ones. None keeps the default, or takes the first option.
+
+    A text is entered only once.
+    """
 
     def fill(self, person: Person, goal: goals.Goal, page: Page, button: Offer) -> Entry:
         """Return what *person* enters before pressing *button*."""
@@ -105,13 +122,27 @@ class _Filling:
             elif (text := self._write(control)) is not None:
                 self.entry.values[control.name] = [text]
         self.entry.abandoned = {name for name, control in self.fields.items() if not self._applies(control)}
+        self.entry.picks = tuple(self._list_picks())
         return self.entry
+
+    def _list_picks(self) -> Iterator[Pick]:
+        for name in ("naming", "listing", "corrections"):
+            control, values = self.fields.get(name), self.entry.values.get(name)
+            if control and name == "naming" and len(control.options) == 1:  # A joint issuer has no choice.
+                yield Pick(name, control.options[0], may_widen=True)
+            elif values is not None:
+                value = bool(values) if name == "corrections" else values[0]
+                yield Pick(name, value, may_widen=name != "naming" or bool(control.default))
 
     def _is_changed(self, control: Field) -> bool:
         return self.random.random() < _CHANGE_RATES.get(control.name, _DEFAULT_CHANGE_RATE)
 
     def _choose(self, control: Field) -> list[str] | None:
         options = [option for option in control.options if option not in {"", "custom"}]
+        if control.name in self.filler.presets:
+            if value := self.filler.presets[control.name]:
+                return [value]
+            return options[:1] if control.type == "radio" and not control.default else None
         if control.name == "decision" and (decisions := self._list_decisions_of_button()):
             if control.default[0] not in decisions:
                 return [self.random.choice(decisions)]
@@ -155,6 +186,8 @@ class _Filling:
 
     def _write(self, control: Field) -> str | None:
         name, (current, *_) = control.name, control.default
+        if name in self.filler.presets:
+            return self.filler.presets[name] and self.filler.presets.pop(name)
         if control.type == "password":
             return PASSWORD
         if control.get("autocomplete") == "one-time-code":
@@ -190,7 +223,7 @@ class _Filling:
         if control.type == "number":
             return control.get("min") or "1"
         if control.type == "email" or control.get("inputmode") == "email":
-            return "office@commission.example"
+            return RECIPIENT_EMAIL
         if control.type == "url":
             return "https://commission.example/notice"
         return self._mark(control.name)

@@ -114,6 +114,15 @@ WITHDRAW_SUPPORT = Goal("withdraw support", (Role.supporter,), ("^Withdraw", _CO
 SUPPORT_AGAIN = Goal("sign again", (Role.supporter,), SIGN.labels)
 ADD_SUPPORTERS = Goal("add late supporters", _STAFF, ("^Countersign and add", "^New signatures are ready"))
 
+WRITE = Goal("write demands", _SECRETARY, ("^Save and continue", *_TO_EDITOR, "^Review and send"))
+WITHDRAW = Goal("withdraw", _SIGNER, WITHDRAW_SUPPORT.labels)
+REMOVE_NAME = Goal("remove the name", _SIGNER, ("^Remove name", "^Remove our name", _CODE, "^View your"))
+RECORD_REPLY = Goal("record a reply", _SECRETARY, ("^Record response", "^Delivery$"))
+MERGE = Goal("merge two members", _SECRETARY, ("^Merge records", "^Merge with"))
+FOLLOW_UP = Goal(
+    "follow up", _SECRETARY, ("^Create draft", "^Prepare follow-up", "^Next steps", "^Delivery$")
+)
+
 WAIT = Goal("wait", ())
 """Nobody does anything for a while."""
 
@@ -178,15 +187,19 @@ _WITHOUT_DETOURS = {SET_UP, INVITE_OFFICER, SIGN_IN, START}
 _DETOUR_RATE = 0.07
 
 
-def choose_offer(random: Random, page: Page, goal: Goal, taken: Counter[str]) -> Offer | None:
+def choose_offer(
+    random: Random, page: Page, goal: Goal, taken: Counter[str], *, is_focused: bool
+) -> Offer | None:
     """Choose a link or button. *taken* counts how often this visit has used each of the goal's patterns."""
-    if goal in _WITHOUT_DETOURS or random.random() > _DETOUR_RATE:
+    if is_focused or goal in _WITHOUT_DETOURS or random.random() > _DETOUR_RATE:
         for pattern in goal.labels:
             matches = [offer for offer in page.offers if re.search(pattern, offer.label)]
             matches = [offer for offer in matches if offer.is_post] or matches
             if matches and taken[pattern] < (4 if matches[0].is_post else 1):
                 taken[pattern] += 1
                 return random.choice(matches)
+    if is_focused:
+        return None
     offers = [
         offer
         for offer in page.offers

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection
 from datetime import UTC, datetime
 from typing import Any
@@ -12,7 +11,6 @@ import sqlalchemy as sa
 from portal import db
 from portal.signoffs import tally
 from portal.signoffs.quorum.evaluation import Verdict
-from tests.walk.installation import Installation
 
 _SUPPORTER_ANSWERS = "signoff JOIN roll_entry USING (round_id, member_id) WHERE kind = 'supporter'"
 _STAGES = {
@@ -35,14 +33,17 @@ _STAGES = {
     "supporter withdrew": f"{_SUPPORTER_ANSWERS} AND decision = 'withdraw'",
     "supporter signed again": f"{_SUPPORTER_ANSWERS} AND decision = 'approve' GROUP BY member_id HAVING count(DISTINCT round_id) > 1",
     "late supporter added": "letter_issue WHERE sealed_at IS NOT NULL AND json_extract(record, '$.supplements') IS NOT NULL AND json_extract(record, '$.signatories.supporters_total')",
+    "second supplement": "letter_issue WHERE sealed_at IS NOT NULL AND json_extract(record, '$.supplements') IS NOT NULL GROUP BY campaign_id HAVING count(*) > 1",
+    "reply recorded": "response",
+    "merged": "member WHERE left_at IS NOT NULL AND NOT is_supporter",
+    "follow-up issued": "letter_issue WHERE sealed_at IS NOT NULL AND json_extract(record, '$.supplements') IS NULL GROUP BY campaign_id HAVING count(DISTINCT letter_id) > 1",
 }
 STAGES = tuple(_STAGES)
 MAIN_STAGES = tuple(name for name in STAGES if name not in {"commented", "declined"})
 
 
 class Records:
-    def __init__(self, installation: Installation) -> None:
-        self._files = installation.app.extensions["rensho-house"].files
+    def __init__(self) -> None:
         self._seen: set[tuple[str, str]] = set()
 
     def select(self, statement: sa.Executable) -> list[sa.Row[Any]]:
@@ -88,10 +89,6 @@ class Records:
 
     def get_company(self, member_id: str) -> str:
         return next(row.names["en"] for row in self.list_rows("member") if row.id == member_id)
-
-    def read_edition(self, edition: sa.Row[Any]) -> str:
-        """Return an edition's record and its schedule of works."""
-        return json.dumps(edition.projection) + self._files.get(edition.schedule_digest).decode()
 
     def list_stages(self) -> list[str]:
         """Return the stages that the letter has reached, except that being out for comments leaves no trace."""

@@ -7,21 +7,25 @@ Run with ``-s`` to see the steps run and the stages reached. To repeat one walk,
 import os
 from collections import Counter
 from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
 from itertools import islice
 from pathlib import Path
 
 import pytest
 
+from tests.support.audit.closing import check_replaced_links, run_audit
 from tests.support.tiers import SOAK
 from tests.walk import checks
 from tests.walk.actors import Actors
+from tests.walk.case import CaseActors, GoalMissed
 from tests.walk.installation import open_installation
 from tests.walk.records import MAIN_STAGES, STAGES, Records
 from tests.walk.supporters import SupporterCheck
+from tests.walk.wishes import WishRecorder
 
 pytestmark = [pytest.mark.undisturbed, pytest.mark.integration, pytest.mark.slow]
 
-WALKS = int(os.environ.get("RENSHO_WALKS", "100" if SOAK else "3"))
+WALKS = int(os.environ.get("RENSHO_WALKS", "100" if SOAK else "4"))
 FIRST_SEED = int(os.environ.get("RENSHO_WALKS_SEED", "1"))
 MAX_STEPS = 300
 
@@ -33,6 +37,9 @@ class Walk:
     faults: list[tuple[int, str]] = field(default_factory=list)
     stages: set[str] = field(default_factory=set)
 
+    def add_faults(self, *faults: str) -> None:
+        self.faults += [(len(self.steps), fault) for fault in faults]
+
     def describe_faults(self) -> str:
         """Return the steps up to the last fault, followed by the faults."""
         steps = enumerate(self.steps[: self.faults[-1][0]], 1)
@@ -41,27 +48,34 @@ class Walk:
 
 
 def run_walk(folder: Path, template: Path, seed: int, max_steps: int = MAX_STEPS) -> Walk:
-    """Walk through a new installation in *folder*. A fault does not end the walk, so it hides no other."""
+    """Walk through a new installation in *folder*, then audit it. A fault does not end the walk."""
     walk = Walk(seed)
     with open_installation(folder, template) as installation:
-        actors, records = Actors(installation, seed), Records(installation)
-        check_consents, check_terms = checks.ConsentCheck(records), checks.TermsCheck(records)
-        check_supporters = SupporterCheck(records)
-        for number, step in enumerate(islice(actors.act(), max_steps), 1):
-            walk.steps.append(step.description)
-            faults = (
-                *checks.check_page(step),
-                *checks.check_input(step, records),
-                *checks.check_notifications(step, actors.cast),
-                *checks.check_worker(records),
-                *check_consents(step),
-                *check_terms(step),
-                *check_supporters(step),
-            )
-            walk.faults += [(number, fault) for fault in faults]
-            if step.mails:
-                walk.stages.update(records.list_stages())
+        actors, records = (Actors if seed % 4 else CaseActors)(installation, seed), Records()
+        recorder, started_at = WishRecorder(records, actors.cast), datetime.now(UTC)
+        check_terms, check_supporters = checks.TermsCheck(records), SupporterCheck(records)
+        try:
+            for step in islice(actors.act(), max_steps):
+                walk.steps.append(step.description)
+                replaced_links = dict(recorder.wishes.replaced_links)
+                walk.add_faults(
+                    *checks.check_page(step),
+                    *checks.check_input(step, records),
+                    *checks.check_notifications(step, actors.cast),
+                    *checks.check_worker(records),
+                    *recorder(step),
+                    *check_terms(step),
+                    *check_supporters(step),
+                )
+                if recorder.wishes.replaced_links != replaced_links:  # By the end, they may have expired.
+                    walk.add_faults(*check_replaced_links(installation.app, recorder.wishes))
+                if step.mails:
+                    walk.stages.update(records.list_stages())
+        except GoalMissed as error:
+            walk.add_faults(str(error))
         walk.stages.update(records.list_stages())
+        installation.wait(timedelta(days=1))  # Renews every mailbox's quota of codes.
+        walk.add_faults(*run_audit(installation.app, recorder.wishes, started_at))
     return walk
 
 
@@ -78,7 +92,7 @@ def test_random_walks_find_no_faults_and_reach_every_main_stage(tmp_path, sqlite
         reached.update(walk.stages)
         steps += len(walk.steps)
     print(f"\n{steps:,} steps in {WALKS} walks", *(f"{reached[name]:5} {name}" for name in STAGES), sep="\n")
-    if WALKS > 2:
+    if WALKS > 3:
         assert [stage for stage in MAIN_STAGES if not reached[stage]] == []
 
 
