@@ -38,7 +38,7 @@ def get_case_stages(session: Session, campaign_id: str, member_id: str) -> Mappi
 def _query_letters(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
     letter_ids, request = select_case_letters(campaign_id), SignatureRequest
     rolls = sa.select(Round.letter_id, RollEntry.member_id, Round.number).join_from(Round, RollEntry)
-    drafts = sa.select(request.letter_id, request.member_id, sa.literal_column("0"))
+    drafts = sa.select(request.letter_id, request.member_id, sa.literal_column("0", sa.Integer))
     return sa.union_all(
         rolls.where(Round.letter_id.in_(letter_ids), RollEntry.member_id.in_(member_ids)),
         drafts.where(request.letter_id.in_(letter_ids), request.member_id.in_(member_ids)),
