@@ -3,9 +3,10 @@
 Companies 0 and 2 signed publicly, Company 1 is named only to the recipient, and the others did not answer.
 """
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -13,13 +14,20 @@ from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import service
 from portal.correspondence.service import Assessment, Attachment, MemberAccess
+from portal.drafting.discussion import policy, proposals
 from portal.drafting.discussion.comments import add_comment
-from portal.drafting.visibility import Audience
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
+from portal.drafting.text.edits import ChangeKind, TextChange
+from portal.drafting.visibility import Audience, SharingMode
+from portal.drafting.working_copy import get_working_copy
 from portal.evidence import service as evidence
 from portal.hooks import install_withheld_search
 from portal.letters import service as letters
 from portal.letters import supplements
+from portal.letters.bundles.tasks import _collect_member_files
 from portal.signoffs import service as signoffs
+from portal.signoffs.corrections.service import propose_correction
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
@@ -105,6 +113,11 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     assert "hidden from other companies" in staff.get(f"{base}/correspondence").text
     assert member.get(f"/exhibits/{exhibit.id}/file").status_code == 404
 
+    upload = app.url_map.bind("").build("correspondence.respond", {"issue_id": issued.letter.id})
+    assert "Only staff can download this file" in staff.get(upload).text
+    db.run(service.set_member_access, scenario.staff, **case, sight=MemberAccess.files)
+    assert "You have chosen to share files" in staff.get(upload).text
+
     inquiry = db.run(service.raise_inquiry, issued.member(0), **case, text="Who else?")
     refused = submit(staff, f"/inquiries/{inquiry.id}/answer", on=f"/inquiries/{inquiry.id}", answer=text)
     assert refused.status_code == 422
@@ -159,9 +172,12 @@ def test_reasons_that_members_are_emailed_cannot_name_a_company(database, make_s
     scenario, text = make_scenario(6, officers=1), "Company 1, Inc. asked for this."
     round_id = scenario.open().id
     signoff_id = scenario.sign(0).signoff.id
+    drafts = db.read(get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    texts = {code: draft.text for code, draft in drafts.items()}
     for use_case, arguments in (
         (extend_round, {"deadline": DEADLINE + timedelta(days=1), "shown": DEADLINE}),
         (signoffs.cancel_round, {}),
+        (propose_correction, {"shown": scenario.round.revision_digest, "texts": texts}),
         (void_approval, {"signoff_id": signoff_id}),
     ):
         with pytest.raises(ValidationError, check=names_company):
@@ -182,3 +198,68 @@ def test_reasons_that_members_are_emailed_cannot_name_a_company(database, make_s
     assert comment(scenario.signatories[scenario.member_ids[0]], audience=Audience.staff).text == text
     with pytest.raises(ValidationError, check=names_company):
         scenario.publish(text, lambda _code, source: source + "\n\nMore.")
+
+
+def test_rejected_reason_stays_in_its_form(tmp_path, database, make_scenario):
+    with small_app(tmp_path, database) as app:
+        scenario, text = make_scenario(6, officers=1, at=datetime.now(UTC)), "Company 1, Inc. disagrees."
+        view = scenario.open(deadline=scenario.staff.at + timedelta(days=3))
+        rules = {"campaign_id": scenario.campaign_id, "shared": SharingMode.moderated, "named": False}
+        db.run(policy.set_discussion_rules, scenario.staff, **rules)
+        author = scenario.signatories[scenario.member_ids[0]]
+        where = {"revision_id": view.revision_id, "language": "en", "audience": Audience.participants}
+        comment = db.run(add_comment, author, **where, place=("", ""), quote="", text="Why?")
+        changes = [TextChange(ChangeKind.insert, ("facts", ""), text="More.")]
+        (proposal,) = db.run(proposals.create_proposals, author, **where, changes=changes, reason="Clearer.")
+        reserved = scenario.sign(
+            0, "approve_with_reservation", reservation={"section_id": "law", "text": "No."}
+        )
+        ids = {"round_id": view.id, "reservation_id": reserved.signoff.reservation.id}
+        app.config["WTF_CSRF_ENABLED"] = False
+        staff = client_of(app, scenario.staff)
+        for path, field in (
+            (f"/comments/{comment.id}/answer", "text"),
+            (f"/comments/{comment.id}/moderate", "reason"),
+            (f"/proposals/{proposal.id}/moderate", "reason"),
+            (f"/proposals/{proposal.id}/decline", "reason"),
+            (app.url_map.bind("").build("signoffs.answer", ids), "answer"),
+            (f"/rounds/{view.id}/cancel", "reason"),
+        ):
+            page = staff.post(path, data={field: text, "audience": "participants"}).text
+            assert "cannot be named to other companies" in page
+            form = lxml.html.fromstring(page).xpath("//form[@action=$path]", path=path)[0]
+            assert form.fields[field] == text
+            assert staff.post(path, data={**dict(form.form_values()), field: "No."}).status_code == 303
+
+
+@pytest.mark.integration
+def test_removed_name_hides_a_revision_note_and_a_bundled_exhibit(tmp_path, database, make_scenario):
+    with small_app(tmp_path, database) as app:
+        scenario, house, text = (
+            make_scenario(6, officers=1),
+            app.extensions["rensho-house"],
+            "By Company 2, Inc.",
+        )
+        details = {"title": {"en": text}, "captured_at": AT, "data": b"clip", "file_name": "clip.mp4"}
+        db.run(
+            evidence.add_exhibit,
+            scenario.staff,
+            campaign_id=scenario.campaign_id,
+            files=house.files,
+            **details,
+        )
+        issued = IssuedLetterFixture(scenario, house)
+        document = db.fetch(load_revision, issued.round.revision_id).document
+        letter = db.run(create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=document)
+        scenario.letter_id, member = letter.id, issued.member(0)
+        scenario.publish(text)
+
+        def find_shared():
+            paths = db.read(_collect_member_files, member, issued.letter, house)
+            page = client_of(app, member).get(f"/drafts/{letter.id}", follow_redirects=True)
+            assert page.status_code == 200
+            return text in page.text, any(path.endswith(".mp4") for path in paths)
+
+        assert find_shared() == (True, True)
+        issued.run(supplements.withdraw_name, issued.member(2))
+        assert find_shared() == (False, False)

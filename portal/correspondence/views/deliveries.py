@@ -9,7 +9,7 @@ from wtforms.validators import Optional
 
 from portal import db
 from portal.core.errors import NotFound, ValidationError
-from portal.core.i18n.messages import get_localized_text, msg
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.correspondence import email_outcomes, forms, letter_email, service
 from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState, MemberAccess
@@ -84,6 +84,17 @@ def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
 def find_withheld_term(campaign_id: str, value: object) -> str | None:
     """Return the name or title that hides *value* from members. It is None for anyone but staff."""
     return db.fetch(find_withheld, campaign_id, value) if current_actor().is_staff else None
+
+
+@bp.app_template_global("describe_file_sharing")
+def _describe_file_sharing(campaign_id: str) -> LazyMessage:
+    """Return who will be able to download a file that staff upload."""
+    if db.fetch(get_member_access, campaign_id) is MemberAccess.files:
+        return msg(
+            "You have chosen to share files with members. "
+            "Files are not searched, so check this one for withheld names."
+        )
+    return msg("Only staff can download this file.")
 
 
 def _store_upload(upload: FileStorage | None) -> Attachment | None:
@@ -341,7 +352,6 @@ def respond(issue_id: str) -> ResponseReturnValue:
             return flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)
     page = render_template(
         "correspondence/respond.html",
-        shares_files=db.fetch(get_member_access, issue.campaign_id) is MemberAccess.files,
         form=form,
         issue=issue,
         demands=demands,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import wraps
 from typing import Any, Final
 
 from flask import redirect, render_template, request, url_for
@@ -130,6 +131,20 @@ def _filter_items(items: Sequence[DiscussionItem], filters: Any) -> list[Discuss
 # --- Actions ---
 
 
+def _keeps_rejected_text(view: Callable[..., ResponseReturnValue]) -> Callable[..., ResponseReturnValue]:
+    """Make an action respond to an invalid reply or reason with a form in which to correct it."""
+
+    @wraps(view)
+    def wrapper(**arguments: str) -> ResponseReturnValue:
+        try:
+            return view(**arguments)
+        except ValidationError as error:
+            back = validate_local_path(request.form.get("back"))
+            return render_template("drafting/rejected_text.html", problems=error.problems, back=back), 422
+
+    return wrapper
+
+
 def _redirect_back(message: LazyMessage) -> ResponseReturnValue:
     """Flash *message* and redirect to the originating page, preserving its filters."""
     flash_message(message)
@@ -137,6 +152,7 @@ def _redirect_back(message: LazyMessage) -> ResponseReturnValue:
 
 
 @route(bp, "/comments/<comment_id>/answer", Permission.comment_write, methods=("POST",))
+@_keeps_rejected_text
 def answer(comment_id: str) -> ResponseReturnValue:
     """Reply to a comment."""
     audience = Audience.participants if request.form.get("audience") == "participants" else Audience.staff
@@ -167,6 +183,7 @@ def withdraw_comment(comment_id: str) -> ResponseReturnValue:
 
 
 @route(bp, "/comments/<comment_id>/moderate", Permission.comment_moderate, methods=("POST",))
+@_keeps_rejected_text
 def moderate_comment(comment_id: str) -> ResponseReturnValue:
     """Share a comment with the participants, or withhold it if the form has no ``let`` field."""
     share, reason = "let" in request.form, request.form.get("reason", "")
@@ -175,6 +192,7 @@ def moderate_comment(comment_id: str) -> ResponseReturnValue:
 
 
 @route(bp, "/proposals/<proposal_id>/moderate", Permission.comment_moderate, methods=("POST",))
+@_keeps_rejected_text
 def moderate_proposal(proposal_id: str) -> ResponseReturnValue:
     """Share a proposal with the participants, or withhold it if the form has no ``let`` field."""
     share, reason = "let" in request.form, request.form.get("reason", "")
@@ -196,6 +214,7 @@ def withdraw_proposal(proposal_id: str) -> ResponseReturnValue:
 
 
 @route(bp, "/proposals/<proposal_id>/decline", Permission.proposal_decide, methods=("POST",))
+@_keeps_rejected_text
 def decline(proposal_id: str) -> ResponseReturnValue:
     """Decline a proposal."""
     db.run(

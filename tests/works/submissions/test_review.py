@@ -18,6 +18,7 @@ from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
+from portal.hooks import install_withheld_search
 from portal.notifications import delivery, mailer
 from portal.works import service as works
 from portal.works.fields.columns import WorkField
@@ -418,3 +419,15 @@ def test_diff_of_2000_changed_works_takes_linear_comparisons(monkeypatch):
     assert len(diff_works(before, after)) == 2_000
     assert 0 < len(comparisons) <= 2_000
     assert changes.write_changes_csv(diff_works(before, after[:1]), "en").count(b"\r\n") == 2_002
+
+
+def test_returned_list_cannot_cite_another_companys_work(scenario):
+    install_withheld_search()
+    scenario.submit_works(scenario.other, WorkRow("The Lantern Keeper of Orrow Bay"))
+    submission = scenario.submit_works(scenario.one, WorkRow("Salt"))
+    text = "Compare “The Lantern Keeper of Orrow Bay”."
+    with pytest.raises(ValidationError):
+        return_submission(scenario, submission, text)
+    remark(scenario, submission, 1, text)
+    with pytest.raises(ValidationError):
+        return_submission(scenario, submission, "See the remark.")
