@@ -39,7 +39,7 @@ from portal.signoffs.rounds.preview import RoundTerms
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import (
     Rule,
-    build_roll,
+    build_reachable_roll,
     build_roll_lines,
     collect_readiness_facts,
     digest_roll,
@@ -155,17 +155,6 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         _list_asked(session, open_round) if open_round and letter.supplements else frozenset(),
         describe_current_list(session, campaigns.load_campaign(session, letter.campaign_id)),
     )
-
-
-def build_reachable_roll(
-    session: Session, letter: drafting.LetterView, listed_ids: Sequence[str] = ()
-) -> tuple[RollLine, ...]:
-    """Return the listed members, and the other participants that have a user or a signer to notify."""
-    lines = build_roll(session, letter, include_invited=True, also=listed_ids)
-    others = {line.member_id for line in lines}.difference(listed_ids)
-    seats = members.get_active_seats_by_member(session, others)
-    reachable = {*listed_ids, *seats, *list_letter_signers(session, letter.id, others)}
-    return tuple(line for line in lines if line.member_id in reachable)
 
 
 def _list_asked(session: Session, view: RoundView) -> frozenset[str]:

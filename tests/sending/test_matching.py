@@ -8,6 +8,7 @@ import pytest
 from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
+from portal.campaigns.service import invite_members
 from portal.core.errors import ValidationError
 from portal.lib.company_names import list_similarity_keys
 from portal.members import service as members
@@ -151,6 +152,16 @@ def test_api_creates_company_as_named_and_reports_similar_member(app, office):
     for response, name in ((sent, "Acme, Inc."), (added, "Delta Ltd")):
         (notice,) = response["notices"]
         assert (notice["code"], notice["examples"]) == ("similar_member", [office.members[name]])
+
+
+def test_api_reports_a_participant_that_has_nobody_to_ask(app, office):
+    unasked = [office.members["Delta Ltd"]]
+    db.run(invite_members, office.staff, campaign_id=office.letter.campaign_id, member_ids=unasked)
+    entry = {"company": "Acme", "name": "Jane Smith", "email": JANE}
+    deadline = (office.staff.at + timedelta(days=3)).isoformat()
+    body = {"letter_id": office.letter.id, "signers": [entry], "rule": "1", "deadline": deadline}
+    (notice,) = post_api(app, office, Scope.requests_write, "/letters/send", body)["notices"]
+    assert (notice["code"], notice["examples"]) == ("not_asked", unasked)
 
 
 def test_add_company_asks_about_similar_member_and_reports_result(site, office):  # noqa: F811

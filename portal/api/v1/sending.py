@@ -34,7 +34,9 @@ from portal.sending.addressees import detect_addressee
 from portal.sending.matching import Match, match_signers
 from portal.sending.signers import MAX_SIGNERS
 from portal.signoffs.rounds.frame import list_issuer_ids
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.readiness import SealFacts
+from portal.signoffs.rounds.roll import build_roll
 
 api = OperationGroup("sending", msg("Signature requests"))
 
@@ -116,6 +118,17 @@ def _list_match_notices(matches: Iterable[Match], language: str) -> list[Notice]
         for match in matches
         if match.similar
     ]
+
+
+def _list_unasked_notices(
+    session: Session, letter: drafting.LetterView, round_id: str, language: str
+) -> list[Notice]:
+    """Return a notice with the ids of any participants that were left off the roll."""
+    participants = () if letter.supplements else build_roll(session, letter, include_invited=True)
+    roll = {line.member_id for line in get_roll(session, round_id)}
+    ids = [line.member_id for line in participants if line.member_id not in roll]
+    message = msg("Some companies were left out because they have no signer or user to ask.").render(language)
+    return [Notice(code="not_asked", message=message, count=len(ids), examples=ids)] if ids else []
 
 
 @contextmanager
@@ -202,6 +215,7 @@ def send_for_signature(session: Session, act: Actor, body: Sending, house: Insta
             *serialize_import_notices(letter, imported, act.language),
             *list_text_notices(session, act, view),
             *_list_match_notices(matches, act.language),
+            *_list_unasked_notices(session, letter, view.id, act.language),
         ],
         assignments=serialize_assignments(imported),
     )

@@ -19,11 +19,11 @@ from portal.letters import supplements
 from portal.sending import service
 from portal.sending.drafts import list_late_signers, list_typed_signers
 from portal.sending.matching import inspect_signers
-from portal.sending.review import build_reachable_roll
 from portal.sending.signer_table import CheckedRow, SignerTable
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, ParsedSigners, Signer
 from portal.sending.views.base import bp
 from portal.sending.views.signer_form import SignerEntries, SignersForm, read_picked
+from portal.signoffs.rounds.roll import build_reachable_roll
 from portal.signoffs.sign_on.links import find_obstacle
 from portal.web.access import route
 from portal.web.context import current_actor

@@ -33,6 +33,7 @@ from portal.signoffs.rounds.queries import get_revision_by_digest
 from portal.signoffs.rounds.readiness import CheckResult, RollFacts, SealFacts
 from portal.signoffs.rounds.roll import (
     Rule,
+    build_reachable_roll,
     build_roll,
     collect_readiness_facts,
     digest_roll,
@@ -145,11 +146,16 @@ def preview_round(
     terms: RoundTerms,
     seal: SealFacts | None = None,
     include_invited: bool = False,
+    only_reachable: bool = False,
 ) -> RoundPreview:
-    """Preview the round that would open now. Raises `ValidationError` for an invalid rule."""
+    """Preview the round that would open now. Raises `ValidationError` for an invalid rule.
+
+    With *only_reachable*, the roll is that of `build_reachable_roll`.
+    """
     require_permission(act, Permission.round_open)
     letter = drafting.get_letter(session, act, letter_id=letter_id)
-    lines = build_roll(session, letter, include_invited=include_invited)
+    candidates = build_roll(session, letter, include_invited=include_invited)
+    lines = build_reachable_roll(session, letter) if only_reachable else candidates
     parsed = parse_rule_for_roll(rule, lines)
     letter_frame = frame.build_frame(session, act, letter, lines)
     facts = collect_readiness_facts(
@@ -166,7 +172,12 @@ def preview_round(
             EligibleMember(line, _list_member_warnings(member_facts, collects_works=facts.collects_works))
             for line, member_facts in zip(lines, facts.roll, strict=True)
         ),
-        absent=_list_ineligible_members(session, letter.campaign_id, {line.member_id for line in lines}),
+        absent=_list_ineligible_members(
+            session,
+            letter.campaign_id,
+            {line.member_id for line in lines},
+            {line.member_id for line in candidates},
+        ),
         earlier=_list_earlier_approvals(session, letter, lines),
         zones=_group_by_time_zone(session, lines, terms.deadline),
         revision_id=letter.latest.id if letter.latest else None,
@@ -228,14 +239,15 @@ _INELIGIBILITY_REASONS = {
 
 
 def _list_ineligible_members(
-    session: Session, campaign_id: str, roll: set[str]
+    session: Session, campaign_id: str, roll: set[str], candidates: set[str]
 ) -> tuple[IneligibleMember, ...]:
-    not_joined = [
+    absent = [
         participant
         for participant in campaigns.list_participants(session, campaign_id)
-        if participant.state != "joined" and participant.member_id not in roll
+        if (participant.state != "joined" or participant.member_id in candidates)
+        and participant.member_id not in roll
     ]
-    registry = members.load_members(session, [participant.member_id for participant in not_joined])
+    registry = members.load_members(session, [participant.member_id for participant in absent])
     return tuple(
         sorted(
             (
@@ -243,11 +255,13 @@ def _list_ineligible_members(
                     participant.member_id,
                     registry[participant.member_id].names,
                     registry[participant.member_id].reading,
-                    _INELIGIBILITY_REASONS[str(participant.state)],
+                    msg("has no signer or user to ask")
+                    if participant.member_id in candidates
+                    else _INELIGIBILITY_REASONS[str(participant.state)],
                     participant.answered_at or participant.invited_at,
                     participant.reason,
                 )
-                for participant in not_joined
+                for participant in absent
             ),
             key=lambda member: member.reading,
         )

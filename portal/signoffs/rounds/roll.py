@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any
 
@@ -21,6 +21,7 @@ from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Round, RoundState
 from portal.signoffs.quorum.evaluation import VoteChoice, bind_members, evaluate_quorum, parse_rule
 from portal.signoffs.quorum.rules import NO_MINIMUM
+from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.rounds import frame, separation_of_duties
 from portal.signoffs.rounds.queries import find_carried_round
 from portal.signoffs.rounds.readiness import RollFacts, RoundReadinessFacts, SealFacts
@@ -49,6 +50,17 @@ def build_roll(
         if participant.state in states
     }
     return build_roll_lines(session, letter.campaign_id, sorted({*participant_ids, *also} - signed))
+
+
+def build_reachable_roll(
+    session: Session, letter: drafting.LetterView, listed_ids: Sequence[str] = ()
+) -> tuple[RollLine, ...]:
+    """Return the listed members, and the other participants that have a user or a signer to notify."""
+    lines = build_roll(session, letter, include_invited=True, also=listed_ids)
+    others = {line.member_id for line in lines}.difference(listed_ids)
+    seats = members.get_active_seats_by_member(session, others)
+    reachable = {*listed_ids, *seats, *list_letter_signers(session, letter.id, others)}
+    return tuple(line for line in lines if line.member_id in reachable)
 
 
 def build_roll_lines(session: Session, campaign_id: str, member_ids: Iterable[str]) -> tuple[RollLine, ...]:

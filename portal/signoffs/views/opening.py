@@ -31,7 +31,7 @@ from portal.signoffs.quorum.evaluation import VoteChoice, evaluate_quorum
 from portal.signoffs.quorum.shortfall import compute_shortfall
 from portal.signoffs.rounds.opening import STALE_PREVIEW_MESSAGES
 from portal.signoffs.rounds.readiness import SealFacts
-from portal.signoffs.rounds.roll import Rule, build_roll, digest_roll
+from portal.signoffs.rounds.roll import Rule, build_reachable_roll, digest_roll
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -58,14 +58,16 @@ def open_(letter_id: str) -> ResponseReturnValue:
     """Configure, preview and open a round."""
     act = current_actor()
     letter = db.read(drafting.get_letter, act, letter_id=letter_id)
-    lines = db.fetch(build_roll, letter, include_invited=True)
+    lines = db.fetch(build_reachable_roll, letter)
     form = RoundForm(deadline=get_default_deadline())
     for last in db.fetch(service.list_letter_rounds, letter_id)[:1]:
         form.prefill_from(
             last.chosen_rule, service.RoundTerms(last.deadline, last.visibility, last.officers_needed), act.at
         )
     editor = read_rule_editor(form, lines, supplement=letter.supplements is not None)
-    if editor.rule is not None and editor.complete and "open" in request.form:
+    if not lines and "open" in request.form:
+        editor.problems, editor.status = (FieldError("", msg("Add at least one signer.")),), 409
+    elif editor.rule is not None and editor.complete and "open" in request.form:
         terms = vars(form.entered_terms)
         try:
             view = db.run(
@@ -74,7 +76,7 @@ def open_(letter_id: str) -> ResponseReturnValue:
                 letter_id=letter_id,
                 rule=editor.rule,
                 seen=form.displayed_digests,
-                include_invited=True,
+                only=[line.member_id for line in lines],
                 seal=_get_seal_facts(act),
                 accept_typed_signatories=bool(form.accept_typed_signatories.data),
                 **terms,
@@ -102,6 +104,7 @@ def _render_opening_page(
             terms=terms,
             seal=seal,
             include_invited=True,
+            only_reachable=True,
         )
 
     try:
