@@ -7,6 +7,7 @@ from datetime import timedelta
 from portal import db
 from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
+from portal.signoffs.requests import dispatch
 from portal.signoffs.rounds import closing, progress, reminders
 from portal.signoffs.schedule import confirmation
 from portal.works import service as works
@@ -38,6 +39,18 @@ def register_jobs(jobs: JobRegistry) -> None:
         run=lambda act: reminders.send_due_reminders(act) > 0,
         due=lambda act: bool(db.read(reminders.list_rounds_to_remind, act)),
     )
+    jobs.add_periodic(
+        Lane.slow,
+        "signoffs.hand_over",
+        every=timedelta(minutes=10),
+        run=_hand_over_requests,
+        due=throttle_check(timedelta(minutes=10), lambda _act: bool(db.fetch(dispatch.find_replaced))),
+    )
+
+
+def _hand_over_requests(act: Actor) -> None:
+    while db.run(dispatch.hand_over_replaced, act):
+        pass
 
 
 def _close_rounds(act: Actor) -> None:

@@ -15,11 +15,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
+from portal.campaigns.service import lock_campaign
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LANGUAGES, msg
 from portal.core.ids import new_id
+from portal.drafting.service import load_letter
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
@@ -97,6 +99,31 @@ def lock_case(
         if not is_current:
             revoke(session, act, row)
     return {key: by_company[merged.get(key, key)] for key in member_ids}
+
+
+def find_replaced(session: Session) -> tuple[str, str] | None:
+    """Return the letter and member ids of a request that an earlier version replaced without revoking."""
+    query = sa.select(SignatureRequest).where(SignatureRequest.revoked_at.is_(None), ~IS_CURRENT)
+    row = session.scalar(query.limit(1))
+    return (get_letter_id(session, row), row.member_id) if row else None
+
+
+def hand_over_replaced(session: Session, act: Actor) -> bool:
+    """Give one company's `find_replaced` requests to its signer, without email. Return False if none is left.
+
+    This takes its own locks. The new requests name whoever appointed the signer as their sender.
+    """
+    if (replaced := find_replaced(session)) is None:
+        return False
+    letter_id, member_id = replaced
+    campaign_id = load_letter(session, letter_id).campaign_id
+    lock_campaign(session, campaign_id)
+    existing = lock_case(session, act, campaign_id, [member_id])[member_id]
+    if current := [row for row in existing if not row.revoked_at and not row.for_works]:
+        signer = max(current, key=lambda row: (row.member_id == member_id, row.id))
+        for copy in _hand_over(session, act, existing, signer).values():
+            copy.sent_by, copy.sent_by_staff = signer.sent_by, signer.sent_by_staff
+    return True
 
 
 def send_requests(

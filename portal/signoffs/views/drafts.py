@@ -14,6 +14,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import build_passage_path
+from portal.drafting.service import load_letter
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.participation import DraftPage
 from portal.signoffs.forms.answers import SignoffForm
@@ -54,14 +55,20 @@ def letter(letter_id: str) -> ResponseReturnValue:
 
 
 @bp.app_template_global("other_letters_of")
-def _list_other_letters(letter_id: str) -> list[tuple[Stage, bool]]:
-    """Return the other letters of the case that a requested signer can act on, and whether each is open."""
+def _list_other_letters(letter_id: str) -> list[tuple[Stage, bool, bool]]:
+    """Return the other letters of the case for a signer, whether each is open, and if it has a supplement."""
     act = current_actor()
     if act.grant is None or act.grant.for_works:
         return []
+    stages = db.fetch(get_case_stages, act.grant.campaign_id, act.member_id or "")
+    parents = [db.fetch(load_letter, key).supplements for key in stages] if len(stages) > 1 else []
     return [
-        (stage, stage.is_open(act.at))
-        for stage in db.fetch(get_case_stages, act.grant.campaign_id, act.member_id or "").values()
+        (
+            stage,
+            stage.is_open(act.at),
+            any(parent and parent.round_id == stage.round_id for parent in parents),
+        )
+        for stage in stages.values()
         if stage.letter_id != letter_id and (stage.round or stage.takes_comments)
     ]
 

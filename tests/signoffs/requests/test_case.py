@@ -106,6 +106,7 @@ def test_changing_signer_or_links_applies_to_every_letter(issued):
     colleague = send_request(scenario, "works@company.example", 2, use_case=requests.request_works)
     client, path = client_with(issued.app, start_code_session(late)), f"/rounds/{scenario.round.id}/sign"
     assert is_accessible(client, path)
+    assert "Original letter" in issued.open_link(late, client)
 
     new = change_signer(issued)
     assert not any(map(find_round, (issued.silent_token, late, colleague)))
@@ -138,6 +139,9 @@ def test_signer_replaced_by_sending_stays_replaced_in_data_of_0_3(issued):
     with pytest.raises(NotFound):
         db.run(requests.renew_link, anonymous_actor(), token=issued.silent_token)
     assert is_accessible(client_with(issued.app, start_code_session(new)), f"/drafts/{original}/current")
+    issued.app.extensions["rensho-worker"]().drain()
+    assert list_addresses(issued, original) == [SUCCESSOR]
+    assert (find_round(new), find_round(issued.silent_token)) == (issued.scenario.round.id, None)
 
 
 def test_first_link_signs_the_open_supplement_but_not_from_another_letters_page(issued):
