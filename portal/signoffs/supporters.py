@@ -31,6 +31,7 @@ from portal.members.registry.supporters import create_supporters
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers.entry import describe_printed
+from portal.signoffs.answers.narrowing import narrow_supporters
 from portal.signoffs.answers.service import NewSignoff, build_signoff_row, record_signoff, store_signoffs
 from portal.signoffs.consents import Consents, Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
@@ -108,7 +109,7 @@ def list_supporters(session: Session, act: Actor, *, round_id: str) -> tuple[Sup
     """Return the supporters whose signature counts for the round's text, ordered by id. Staff only."""
     require_permission(act, Permission.board_read)
     lines = {line.member_id: line for line in get_roll(session, round_id, supporters=True)}
-    signoffs = tally.list_supporter_signoffs(session, round_id, act.at)
+    signoffs = narrow_supporters(session, tally.list_supporter_signoffs(session, round_id, act.at))
     return tuple(
         Supporter(lines[signoff.member_id], signoff, printed)
         for signoff, printed in zip(signoffs, entries.restrict_entries(session, signoffs), strict=True)

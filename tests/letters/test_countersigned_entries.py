@@ -205,6 +205,8 @@ def test_signature_is_not_carried_into_a_stricter_round(busy):
     round_id = busy.open_supplement()
     assert db.fetch(tally.get_tally, round_id, busy.scenario.staff.at).unanswered == 1
     assert busy.read_manifest() == ""
+    query = sa.text("SELECT recipient FROM message WHERE template = 'signoffs/supporter_dropped'")
+    assert db.fetch(lambda session: session.scalars(query).one()).endswith("@supporter.example")
 
 
 @pytest.mark.integration

@@ -28,6 +28,7 @@ from portal.sending.sign_on import queue, review
 from portal.sending.sign_on.queue import is_free_mail
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests.privacy import erase_signer
+from portal.signoffs.schedule.entries import list_entries
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import SignOnRequest
 from portal.signoffs.voiding.service import void_approval
@@ -389,3 +390,30 @@ def test_sealed_supporter_that_signs_as_a_late_member_is_reported(app, desk, ema
     )
     findings = db.read(check_round, desk.staff, round_id=round_id, house=app.extensions["rensho-house"])
     assert [finding.blocking for finding in findings if finding.code == "supporters"] == [blocks]
+
+
+SAME_ADDRESS = {"email": "pat@nova.example", "email_key": "pat@nova.example"}
+
+
+def test_staff_and_visitor_are_told_that_a_narrower_choice_applies(app, desk):
+    desk.ask("Nova", naming="unnamed", state="lapsed", **SAME_ADDRESS)
+    ids, note = desk.ask("Nova", **SAME_ADDRESS), "applies instead: Counted but not named"
+    assert note in desk.status(app)
+    desk.accept(ids)
+    assert note in " ".join(desk.read_email(app, "pat@nova.example").text.split())
+
+
+@pytest.mark.integration
+def test_second_request_narrows_a_signature_until_it_is_issued(app, desk):
+    tide = {"email": "pat@tide.example", "email_key": "pat@tide.example"}
+    desk.accept(desk.ask("Nova", **SAME_ADDRESS) + desk.ask("Tide", **tide))
+    shown = db.fetch(list_entries, desk.round, desk.staff.at)
+    desk.run(review.reject_requests, request_ids=desk.ask("Nova", naming="unnamed", **SAME_ADDRESS))
+    desk.ask("Tide", naming="unnamed", state="unconfirmed", confirmed_at=None, **tide)
+    assert db.fetch(list_entries, desk.round, desk.staff.at) != shown
+    assert not any(row.needs_review for row in desk.queue.rows)
+    desk.issue(app)
+    editions = str(desk.office.column("SELECT projection FROM letter_edition"))
+    assert ("Nova" in editions, "Tide" in editions) == (False, True)
+    desk.ask("Tide", naming="unnamed", confirmed_at=desk.staff.at + timedelta(hours=1), **tide)
+    assert [row.as_json()["naming"] for row in desk.queue.rows] == ["unnamed", "public"]

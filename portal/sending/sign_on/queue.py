@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 import sqlalchemy as sa
@@ -25,6 +25,8 @@ from portal.members.service import MemberView, list_members
 from portal.sending.matching import get_name_keys, list_possible_members
 from portal.sending.signers import Signer
 from portal.signoffs import tally
+from portal.signoffs.answers.earlier_choices import find_earlier_choices
+from portal.signoffs.answers.narrowing import narrow_naming
 from portal.signoffs.consents import Naming
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.dto import RoundView
@@ -66,6 +68,8 @@ class PendingRequest:
     """Whether the text mentions the organisation, although it withholds its name from the public."""
     is_repeat: bool = False
     """Whether a listed supporter has both this name and this address. Staff cannot overrule that."""
+    is_narrowed: bool = False
+    """Whether ``answer`` has a narrower naming than was requested, chosen from the same address."""
 
     @property
     def flags(self) -> list[str]:
@@ -248,8 +252,14 @@ def _load_requests(
 ) -> list[PendingRequest]:
     query = sa.select(SignOnRequest).filter_by(letter_id=original.letter_id, state=RequestState.pending)
     rows = session.scalars(query.order_by(SignOnRequest.confirmed_at, SignOnRequest.id))
-    if not (answers := {row.id: _to_answer(row) for row in rows}):
+    if not (requested := {row.id: _to_answer(row) for row in rows}):
         return []
+    addresses = {key: address_key(answer.email) for key, answer in requested.items()}
+    choices = find_earlier_choices(session, original.campaign_id, addresses)
+    answers = {
+        key: replace(answer, naming=narrow_naming(original, answer.naming, choices.get(key)))
+        for key, answer in requested.items()
+    }
     # A supplement has only the text that was issued, not the texts from before a correction.
     current = {
         shown
@@ -274,6 +284,7 @@ def _load_requests(
             [member for member in similar if member.id in unanswered and answer.shown in current],
             answer.organisation in mentioned,
             listed.is_repeat(answer),
+            answer.naming != requested[request_id].naming,
         )
         for (request_id, answer), resembles, similar in zip(
             answers.items(), lookalikes, _match_members(session, act, list(answers.values())), strict=True

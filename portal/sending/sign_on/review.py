@@ -170,6 +170,7 @@ def _record_acceptance(
             "member": {answer.language: answer.organisation},
             "has_link": link is not None,
             "by_link": True,
+            "narrowed_to": answer.naming.value if request.is_narrowed else "",
         }
         secret = {outbox.PERSONAL_LINK_KEY: link.path} if link else None
         messages.append(_build_email(act, request, "signoffs/sign_on_accepted", context, secret))

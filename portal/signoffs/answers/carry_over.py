@@ -7,7 +7,7 @@ A copy keeps the signer's evidence, time and consents. Its ``carried`` holds the
 from __future__ import annotations
 
 import secrets
-from collections.abc import Iterable
+from collections.abc import Sequence
 from typing import Any
 
 from sqlalchemy.orm import Session
@@ -20,7 +20,9 @@ from portal.signoffs.answers.service import store_signoffs
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import DeferredSignoff, RollEntry, Round, Signoff
 from portal.signoffs.receipts.document import format_evidence_time
+from portal.signoffs.requests.dispatch import lock_current
 from portal.signoffs.rounds.deferral import get_deferrals
+from portal.signoffs.rounds.opening import notify_dropped_supporters
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.roll import serialize_roll_line
 
@@ -36,17 +38,22 @@ def lock_deferred(session: Session, round_id: str) -> list[SignoffView]:
 
 
 def copy_signatures(
-    session: Session, act: Actor, source: RoundView, target: RoundView, signatures: Iterable[SignoffView]
+    session: Session, act: Actor, source: RoundView, target: RoundView, signatures: Sequence[SignoffView]
 ) -> None:
     """Copy the signatures of those who have not answered in *target*, whose roll must have the members.
 
-    If its text, frame or consent wording differs, as after a change to Strict, they are asked to sign again.
+    If its text, frame or consent wording differs, as after a change to Strict, members are asked to sign
+    again and supporters are told that they are left out.
     """
     db.lock_row(session, Round, target.id)
     terms = {(view.revision_digest, view.frame_digest, view.consent_digest) for view in (source, target)}
     if len(terms) > 1:
         member_ids = [signoff.member_id for signoff in signatures if not signoff.is_supporter]
         emails.notify_members(session, act, template="signoffs/opened", round_=target, member_ids=member_ids)
+        supporter_ids = [signoff.member_id for signoff in signatures if signoff.is_supporter]
+        notify_dropped_supporters(
+            session, act, target, lock_current(session, source.letter_id, supporter_ids)
+        )
         return
     for signoff in signatures:
         if session.get(RollEntry, (target.id, signoff.member_id)) is None:

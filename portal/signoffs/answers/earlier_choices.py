@@ -40,12 +40,13 @@ class _Choice(NamedTuple):
 
 
 def find_earlier_choices(
-    session: Session, campaign_id: str, addresses: Mapping[str, str]
+    session: Session, campaign_id: str, addresses: Mapping[str, str], *, until: datetime | None = None
 ) -> dict[str, Mapping[str, Any]]:
     """Return the last consents of each company that has any, by id. A choice that is unknown is left out.
 
     *addresses* maps each company's id to the key of the email address from which it is signing on, or to ""
     to use those of its signers. The number of statements does not depend on the number of companies.
+    Choices made after *until* are ignored.
     """
     keys = tuple(filter(None, addresses.values()))
     related = defaultdict(list)
@@ -64,6 +65,7 @@ def find_earlier_choices(
                 choices.append(_Choice(row.confirmed_at, {"naming": row.naming.value}))
             elif (other := _combine(histories[row.member_id])) and "naming" in other.consents:
                 choices.append(_Choice(other.at, {"naming": other.consents["naming"]}))
+        choices = [choice for choice in choices if until is None or choice.at <= until]
         if (last := _combine(choices)) and last.consents:
             found[member_id] = last.consents
     return found

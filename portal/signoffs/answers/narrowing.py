@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy.orm import Session
@@ -13,6 +14,7 @@ from portal.core.i18n.messages import msg
 from portal.identity.people.email_addresses import address_key
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.consents import Naming, fit_consents, narrow_consents
+from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
@@ -34,6 +36,31 @@ def narrow_signoff_rows(session: Session, rows: Sequence[Mapping[str, Any]]) -> 
             limit = fit_consents(earlier.get(row["member_id"], {}), view.frame["addressee"])
             narrowed[row["id"]] = _replace_consents(row, narrow_consents(row["consents"], limit))
     return [narrowed.get(row["id"], row) for row in rows]
+
+
+def narrow_supporters(session: Session, signoffs: Sequence[SignoffView]) -> list[SignoffView]:
+    """Apply to one round's supporters any narrower naming that they asked for before it was numbered."""
+    if not signoffs:
+        return []
+    view = build_round_view(session, get_round_row(session, signoffs[0].round_id))
+    addresses = {signoff.member_id: "" for signoff in signoffs}
+    choices = find_earlier_choices(session, view.campaign_id, addresses, until=view.frozen_at)
+    return [
+        replace(
+            old,
+            consents=replace(
+                old.consents, naming=narrow_naming(view, old.consents.naming, choices.get(old.member_id))
+            ),
+        )
+        for old in signoffs
+        if old.consents
+    ]
+
+
+def narrow_naming(view: RoundView, naming: Naming, choices: Mapping[str, Any] | None) -> Naming:
+    """Return *naming*, or that of *choices* if it is narrower."""
+    limit = fit_consents(choices or {}, view.frame["addressee"])
+    return Naming(narrow_consents({"naming": naming.value}, limit)["naming"])
 
 
 def _get_address(row: Mapping[str, Any]) -> str:

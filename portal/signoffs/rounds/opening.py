@@ -40,6 +40,7 @@ from portal.signoffs.models import (
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.quorum.rules import require_members
 from portal.signoffs.requests import dispatch
+from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import build_supporter_stage
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.preview import OpeningDigests, RoundTerms, compute_opening_digests
@@ -304,19 +305,7 @@ def _carry_over_supporters(session: Session, act: Actor, view: RoundView) -> Non
         return
     rows = dispatch.lock_current(session, view.letter_id, member_ids)
     if not frame.takes_supporters(view.frame):
-        template, context = "signoffs/supporter_dropped", {"subject": dict(view.subject)}
-        messages = [
-            outbox.build_message(
-                act,
-                key=f"{template}:{view.id}:{row.id}",
-                to=row.email,
-                language=row.language,
-                template=template,
-                context=context,
-            )
-            for row in rows
-        ]
-        outbox.enqueue_messages(session, messages)
+        notify_dropped_supporters(session, act, view, rows)
         return
     query = sa.select(RollEntry.__table__).join(Round).where(Round.letter_id == view.letter_id, ~IS_MEMBER)
     entries = {entry["member_id"]: entry for entry in session.execute(query).mappings()}
@@ -333,6 +322,28 @@ def _carry_over_supporters(session: Session, act: Actor, view: RoundView) -> Non
     for purpose, requests in by_purpose.items():
         dispatch.email_requests(session, act, requests, stage, purpose)
     log.append(session, act, "signoffs:supporters:asked_again", view.id, {"supporters": len(rows)})
+
+
+def notify_dropped_supporters(
+    session: Session, act: Actor, view: RoundView, rows: Sequence[SignatureRequest]
+) -> None:
+    """Tell the signers of *rows*, once, that their signatures do not carry into *view*. Package-internal."""
+    template, context = (
+        "signoffs/supporter_dropped",
+        {"subject": dict(view.subject), "can_ask_again": frame.takes_supporters(view.frame)},
+    )
+    messages = [
+        outbox.build_message(
+            act,
+            key=f"{template}:{view.id}:{row.id}",
+            to=row.email,
+            language=row.language,
+            template=template,
+            context=context,
+        )
+        for row in rows
+    ]
+    outbox.enqueue_messages(session, messages)
 
 
 def _list_signed_supporters(session: Session, letter_id: str) -> list[str]:

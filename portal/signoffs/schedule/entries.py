@@ -19,6 +19,7 @@ from portal.core.errors import StaleDataError
 from portal.core.i18n.messages import LazyMessage, join_messages, msg
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.answers.narrowing import narrow_supporters
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.queries import get_roll
@@ -64,7 +65,9 @@ def get_signatures(session: Session, view: RoundView, at: datetime) -> dict[str,
 def list_entries(session: Session, view: RoundView, at: datetime) -> list[LetterEntry]:
     """Return the letter's entries: members, then supporters."""
     signatures, lines = get_signatures(session, view, at), _get_lines(session, view)
-    supporters = [signoff for signoff in signatures.values() if signoff.is_supporter]
+    supporters = narrow_supporters(
+        session, [signoff for signoff in signatures.values() if signoff.is_supporter]
+    )
     signatures |= {signoff.member_id: signoff for signoff in restrict_entries(session, supporters)}
     signed = snapshots.get_signed_submissions(signatures.values())
     works: dict[str, list[str]] = {member_id: [] for member_id in signatures}
