@@ -34,6 +34,8 @@ _VISITS_AFTER_WITHDRAWAL = 6
 _AGENDA_RATE = 0.85
 _AGENDA_REPEAT_RATE = 0.08
 _MAX_AGENDA_ATTEMPTS = 4
+_STEPS_BEFORE_HURRY = 150
+"""From then on, people finish signing without reservations, so that steps remain for the later stages."""
 
 
 @dataclass(frozen=True)
@@ -80,7 +82,7 @@ class Actors:
         self._home: Offer | None = None
         self._circulates = seed % 2 == 1  # So that even a few walks reach the comments stage.
         self._agenda = {stage: list(items) for stage, items in goals.SIGN_ON_AGENDA.items() if seed % 3 == 0}
-        self._agenda_attempts = 0
+        self._agenda_attempts = self._steps = 0
         self._sign_on_link: Offer | None = None
 
     def act(self) -> Iterator[Step]:
@@ -125,6 +127,10 @@ class Actors:
         self._stage = goals.infer_stage(self._stage, [mail.subject for mail in mails])
         return Step(f"Everyone waits for {pause}", mails)
 
+    @property
+    def _is_hurried(self) -> bool:
+        return self._stage == "out for signature" and self._steps > _STEPS_BEFORE_HURRY
+
     def _choose_goal(self) -> Goal:
         if self._circulates and self._stage == "draft":
             return goals.CIRCULATE
@@ -132,6 +138,10 @@ class Actors:
             return goal
         contacted = {person.company for person in self.cast if _list_mails(person)} - {None, *OUTSIDERS}
         is_answered = self._stage == "out for signature" and contacted <= self._signed
+        if self._is_hurried:
+            self._filler.presets = {"decision": "approve"}
+            return self.random.choice([goals.CLOSE, goals.CLOSE, goals.WAIT]) if is_answered else goals.SIGN
+        self._filler.presets = {}
         weights: dict[Goal, float] = dict(goals.WEIGHTS["answered" if is_answered else self._stage])
         self._visits[self._stage] += 1
         weights[next(iter(weights))] *= 1 + self._visits[self._stage] / 15
@@ -181,6 +191,8 @@ class Actors:
         """Return the weight with which *person* is chosen to pursue *goal*."""
         if person.is_staff:
             return 1
+        if self._is_hurried and person.company in self._signed:
+            return 0.01
         if person.has_lost(_list_mails(person)[-1]):
             return 0.05
         return 0.2 if goal is goals.SIGN and person.company in self._signed else 1
@@ -243,6 +255,7 @@ class Actors:
     def _take(self, tab: Tab, goal: Goal, offer: Offer, preamble: str) -> Step:
         """Follow the link or fill in and submit the form, then update the walk's state."""
         self.installation.wait(_STEP)
+        self._steps += 1
         if offer.form is None:
             entry, tab = Entry(), replace(tab, typed={}, chosen={})
             result = tab.browser.follow(offer)
@@ -281,6 +294,8 @@ class Actors:
             self._tick_off(self._agenda[self._stage])
         if result.is_completion and goals.SIGN.is_met_by(offer) and tab.person.role is Role.signer:
             self._signed.add(tab.person.company)
+            if tab.chosen.get("decision") == ["approve_with_reservation"]:  # It may not count.
+                self._signed.discard(tab.person.company)
         elif result.is_completion and (goals.DECLINE.is_met_by(offer) or goals.RETRACT.is_met_by(offer)):
             self._signed.discard(tab.person.company)
         if offer.is_post and self._stage != "withdrawn":

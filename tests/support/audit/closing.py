@@ -44,8 +44,10 @@ def check_replaced_links(app: Flask, wishes: Wishes) -> Iterator[str]:
     """Try every link that was sent to someone before their links were revoked."""
     emails = read_emails(app.extensions["rensho-settings"].outbox_dir)
     links = {link: mail for mail in emails if _is_replaced(mail, wishes) for link in mail.personal_links}
-    for link, mail in links.items():
-        if (status := FlaskClient(app).get(link, buffered=True).status_code) != 404:
+    for number, (link, mail) in enumerate(links.items()):
+        # From a single address, so many dead links would reach the rate limit.
+        environ = {"REMOTE_ADDR": f"2001:db8:{number:x}::1"}
+        if (status := FlaskClient(app).get(link, environ_base=environ, buffered=True).status_code) != 404:
             yield f"Replaced link: the one in {mail} still answers {status}"
 
 
