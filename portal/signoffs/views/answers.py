@@ -163,6 +163,7 @@ def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturn
     form.earlier.data = digest_earlier(previous)
     _prefill_title(page, form)
     _prepare_form(page, form)
+    unsent_answers.save_answer(page, form)  # "View list" opens a tab that leads back to the signing page.
     return render_template(
         "signoffs/sign_confirm.html",
         page=page,

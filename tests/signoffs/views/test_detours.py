@@ -74,3 +74,11 @@ def test_text_that_the_cookie_cannot_hold_stays_on_the_page(link):
     page = link.press("Upload your works list", decision="decline", reason=text).enter_code("Continue")
     assert (page.status, page.value("reason").strip()) == (422, text)
     assert "too long to keep" in page.text
+
+
+def test_input_survives_leaving_the_confirmation_page(site, round_id, link):
+    sign(link, title="Chair", naming="unnamed")
+    page = open_link(site).press("Approve and sign", **TYPED | {"naming": "public"})
+    page = page.enter_code("Confirm and sign")
+    assert "chose differently last time" in page.text
+    assert read_input(page.open(f"/rounds/{round_id}/sign")) == TYPED
