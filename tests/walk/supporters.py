@@ -36,7 +36,8 @@ class SupporterCheck:
     def _check_hidden(self, step: Step, texts: set[str]) -> Iterator[str]:
         """Only a visitor's own pages and the staff's list of requests may show these *texts*."""
         sources = {"an email": " ".join(mail.subject + mail.text for mail in step.mails)}
-        if step.result and not step.result.is_download and step.tab.person.role is not Role.visitor:
+        is_visitor = step.tab and (step.tab.person.role is Role.visitor or "organisation" in step.tab.chosen)
+        if step.result and not step.result.is_download and not is_visitor:
             outside_review = "//text()[not(ancestor::form[contains(@action, '/sign-on-requests')])]"
             sources["the page"] = " ".join(step.result.tree.xpath(outside_review))
         if texts and step.offer and step.offer.is_post:
