@@ -117,6 +117,7 @@ JOB_LABELS: dict[str, LazyMessage] = {
     "errands.tell": msg("Notifying a user that a file is ready"),
     "identity.reset": msg("Sending a password reset link"),
     "letters.publish": msg("Publishing an embargoed letter"),
+    "letters.carry_over": msg("Moving signatures to the next supplement"),
     "drafting.digest": msg("Digest of new comments"),
     "works.index": msg("Indexing works for search"),
     "signoffs.report_list_change": msg("Asking members to confirm a changed works list"),

@@ -142,7 +142,15 @@ def create_search_data() -> SearchData:
         revision = insert(
             session, "revision", letter_id=ids["letter"], number=3, document={"subject": {"ja": f"{OWN}の件"}}
         )
-        insert(session, "round", id=ids["round"], letter_id=ids["letter"], revision_id=revision["id"])
+        frame = {"association": {"names": {}}, "addressee": {"names": {}}}
+        insert(
+            session,
+            "round",
+            id=ids["round"],
+            letter_id=ids["letter"],
+            revision_id=revision["id"],
+            frame=frame,
+        )
         insert(session, "roll_entry", round_id=ids["round"], member_id=other_id)
         insert(
             session,
