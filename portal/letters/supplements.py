@@ -34,8 +34,8 @@ from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.public_text import check_public_text
 from portal.members import service as members
+from portal.signoffs import emails, tally
 from portal.signoffs import service as signoffs
-from portal.signoffs import tally
 from portal.signoffs.answers.carry_over import copy_signatures, lock_deferred
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.requests.dispatch import move_requests
@@ -156,13 +156,14 @@ def complete_addition(session: Session, act: Actor, row: Issue) -> None:
     # The seal must not depend on whether another round can open. Staff can ask the companies again.
     with suppress(Conflict):
         carry_over(session, system, view.id)
-    schedule_carry_over(session, system, view.id)
+    schedule_carry_over(session, system, view)
     service.publish_additions(session, system, original)
 
 
 def carry_over(session: Session, act: Actor, round_id: str) -> None:
     """Move a finished supplement's deferred signatures and unanswered companies to the next round.
 
+    If that reopens a returned supplement, those that had signed it are asked again.
     Raise `Conflict` if no round can open. Internal to this package.
     """
     view = signoffs.get_round_unchecked(session, round_id)
@@ -174,6 +175,10 @@ def carry_over(session: Session, act: Actor, round_id: str) -> None:
     member_ids = {signoff.member_id for signoff in deferred if not signoff.is_supporter}
     if act.at < view.deadline:
         member_ids |= _list_unanswered_ids(session, view)
+    if view.was_returned and (member_ids or deferred):
+        member_ids |= {
+            key for key, answer in tally.get_latest_answers(session, round_id).items() if answer.approves
+        }
     member_ids -= find_roll_obstacles(
         session, drafting.load_letter(session, view.letter_id), member_ids
     ).keys()
@@ -184,8 +189,11 @@ def carry_over(session: Session, act: Actor, round_id: str) -> None:
             session, _enrol_members(session, act, letter_id, view, member_ids)
         )
         copy_signatures(session, act, view, target, deferred)
-        member_ids |= {line.member_id for line in get_roll(session, target.id, supporters=True)}
-        move_requests(session, view.letter_id, member_ids, build_round_stage(target))
+        supporter_ids = {line.member_id for line in get_roll(session, target.id, supporters=True)}
+        move_requests(session, view.letter_id, member_ids | supporter_ids, build_round_stage(target))
+        if view.was_returned or view.officers_needed > 1:  # Signing was paused.
+            waiting = member_ids & _list_unanswered_ids(session, target)
+            emails.notify_members(session, act, template="signoffs/opened", round_=target, member_ids=waiting)
 
 
 def _list_unanswered_ids(session: Session, view: signoffs.RoundView) -> set[str]:
@@ -205,7 +213,9 @@ def _enrol_members(
             for member_id in sorted(member_ids - {line.member_id for line in get_roll(session, view.id)}):
                 add_to_roll(session, act, round_id=view.id, member_id=member_id, notify=False)
             return view.id
-    deadline = max(previous.deadline, act.at + MIN_ROUND_DURATION)
+    # Signers who are added later get this deadline too, so one that has passed is replaced by a full period.
+    period = MIN_ROUND_DURATION if act.at < previous.deadline else _GATHERING_PERIOD
+    deadline = max(previous.deadline, act.at + period)
     terms = signoffs.RoundTerms(deadline, previous.visibility, previous.officers_needed)
     return _open_round(session, act, letter_id, terms, member_ids)
 

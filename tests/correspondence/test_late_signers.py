@@ -63,6 +63,11 @@ def press(client, html, name, **fields):
     return client.post(form.action, data=data, follow_redirects=True)
 
 
+def submit_answer_form(client, html, **fields):
+    form = lxml.html.fromstring(html).get_element_by_id("answer-form")
+    return client.post(form.action, data=dict(form.form_values()) | fields, follow_redirects=True).text
+
+
 def add_signers(issued, lines=""):
     """Follow "Add signers" on the status page, paste any *lines* and send. Return the review page."""
     staff = client_of(issued.app, issued.scenario.staff)
@@ -149,6 +154,9 @@ def test_late_company_is_added_to_the_roll_and_emailed_that_the_letter_is_issued
     _, body = render_email("signoffs/request", "en", {**context, "path": "/sign/x"}, get_mailer())
     assert "This letter was issued on" in body
     assert issued.issue.reference in body
+    assert (
+        "予定" not in render_email("signoffs/request", "ja", {**context, "path": "/sign/x"}, get_mailer())[1]
+    )
     original = client_of(issued.app, issued.scenario.staff).get(f"/rounds/{issued.issue.round_id}")
     assert "Not asked yet" not in original.text
 
@@ -169,14 +177,24 @@ def test_unanswered_company_keeps_its_link_for_the_next_supplement(issued):
     issued.scenario.sign(3, consents=PUBLIC)
     officer = client_of(issued.app, issued.scenario.officers[0])
     assert "Countersign and add</button>" in officer.get(f"/rounds/{issued.scenario.round.id}").text
+    visitor, signer = issued.app.test_client(), client_with(issued.app, start_code_session(token))
+    tabs = [issued.open_link(token, client) for client in (visitor, signer)]
     countersign_and_add(issued)
 
     assert list_roll(issued) == ["Company 2, Inc."]
     assert list_recipients("signoffs/request") == before
-    page = issued.open_link(token, client_with(issued.app, start_code_session(token)))
+    page = issued.open_link(token, signer)
     assert "This letter was issued on" in page
     assert issued.scenario.round.frame_digest in page
-    issued.scenario.sign(2, consents=PUBLIC)
+    entered = {"naming": "unnamed", "title": "Chair"}
+    for shown in ({}, {"letter": issued.issue.letter_id}):
+        page = submit_answer_form(visitor, tabs[0], **entered, **shown)
+        assert "Signing has closed" not in page
+        fields = dict(lxml.html.fromstring(page).get_element_by_id("answer-form").form_values())
+        assert fields.items() >= {**entered, "letter": issued.scenario.round.letter_id}.items()
+    page = submit_answer_form(signer, tabs[1], **entered)
+    assert "Your answer was not sent" in page
+    assert "This is your receipt" in submit_answer_form(signer, page)
     countersign_and_add(issued)
     assert issued.run(letters.get_addenda, name="addressee").total == 4
 
@@ -193,6 +211,7 @@ def test_addition_is_published_with_the_letter_and_shown_as_part_of_it(issued, i
     _, body = render_email(
         "letters/issued", "en", {**context, "attached": True, "edition": "public"}, get_mailer()
     )
+    assert f"adds signatories to letter {issued.issue.reference}" in body
     assert ("Keep it confidential" in body) != is_published_first
     if not is_published_first:
         issued.run(letters.publish_issue)

@@ -13,6 +13,8 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
 from portal.letters.record.supporters import list_all_named
+from portal.notifications.content.rendering import render_email
+from portal.notifications.mailer import get_mailer
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.models import Countersignature
@@ -21,6 +23,7 @@ from portal.signoffs.schedule.entries import list_entries, require_entries_seen
 from tests.application.small_app import client_of
 from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import configure
+from tests.signoffs.rounds.test_progress import list_mail
 from tests.signoffs.scenario import CONSENTS
 
 PUBLIC = {**CONSENTS, "naming": "public"}
@@ -102,6 +105,10 @@ def test_changed_naming_is_reported_but_an_identical_answer_is_not(case):
     scenario.sign(0, consents={**CONSENTS, "naming": "addressee"})
     with pytest.raises(StaleDataError, match=r"Company 0, Inc\. changed how it is named"):
         db.fetch(require_entries_seen, *arguments)
+    member_id, naming, _, works = arguments[2].split(".")
+    scenario.sign(0, consents={**CONSENTS, "naming": "unnamed"})
+    with pytest.raises(StaleDataError, match=r"changed how it is named\. Review"):
+        db.fetch(require_entries_seen, *arguments[:2], f"{member_id}.{naming}.printed-signer.{works}")
 
 
 def test_unseen_supporter_or_malformed_manifest_is_rejected(case):
@@ -160,18 +167,23 @@ def test_old_tab_names_the_swapped_companies_and_leaves_signing_open(supplement)
 @pytest.mark.both_databases
 def test_newcomers_are_sealed_in_the_next_supplement_with_their_own_evidence(busy):
     scenario, late = busy.scenario, busy.late
+    scenario.staff = scenario.at(scenario.staff, scenario.round.deadline + timedelta(minutes=1))
     assert busy.seal() == ["Company 1, Inc."]
     assert busy.record["quorum"]["tally"]["approved"] == 1
     assert busy.record["counted"]["answers"][late.member_id]["digest"] == late.digest
     with pytest.raises(Conflict, match="moved to the next supplement"):
         scenario.withdraw(2)
     round_id = busy.open_supplement()
+    assert scenario.round.deadline > scenario.staff.at + timedelta(days=29)
     signer = client_of(busy.app, scenario.signatories[late.member_id])
     assert f"/rounds/{round_id}" in signer.get(f"/rounds/{late.round_id}", follow_redirects=True).text
+    assert signer.get(f"/rounds/{late.round_id}/withdraw").location == f"/rounds/{round_id}/withdraw"
     copy = db.fetch(tally.get_latest_answers, round_id)[late.member_id]
     assert (copy.at, copy.consents, copy.act["evidence"]) == (late.at, late.consents, late.act["evidence"])
     assert copy.act["carried"]["digest"] == late.digest
-    assert "Carried over" in signer.get(f"/signoffs/{copy.id}", follow_redirects=True).text
+    receipt = signer.get(f"/signoffs/{copy.id}", follow_redirects=True).text
+    assert "Carried over" in receipt
+    assert "when your signature has been added" in receipt
     assert busy.seal() == ["Company 2, Inc.", "Tide Guild"]
 
 
@@ -195,6 +207,39 @@ def test_newcomers_survive_the_return_of_the_supplement(busy, is_reopened):
     busy.app.extensions["rensho-worker"]().drain()
     busy.open_supplement()
     assert busy.seal() == ["Company 2, Inc.", "Tide Guild"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_returned", [False, True])
+def test_signing_pauses_for_the_second_officer_and_reopens_by_email(supplement, is_returned):
+    def list_emailed(template):
+        mail = [context for _, context in list_mail(template) if context["round_id"] == scenario.round.id]
+        return sorted({context["member"].get("en", context["reader"]) for context in mail})
+
+    scenario = supplement.scenario
+    scenario.support("Tide Guild")
+    signer = client_of(supplement.app, scenario.signatories[scenario.member_ids[2]])
+    path = f"/rounds/{scenario.round.id}/sign"
+    fields = hidden_fields(signer.get(path).text) | {"decision": "abstain"}
+    supplement.countersign(0)
+    assert list_emailed("signoffs/countersign") == [scenario.officers[1].person_name]
+    for page in (signer.get(path).text, signer.post(path, data=fields).text):
+        assert "Signing is paused" in page
+        assert "Signing has closed" not in page
+    if is_returned:
+        db.run(
+            signoffs.return_letter_to_drafting, scenario.officers[1], round_id=scenario.round.id, reason="No."
+        )
+        assert list_emailed("signoffs/sent_back") == ["Company 1, Inc.", "Tide Guild"]
+        _, body = render_email(
+            "signoffs/sent_back", "en", list_mail("signoffs/sent_back")[0][1], get_mailer()
+        )
+        assert "The letter itself is unaffected" in body
+        supplement.app.extensions["rensho-worker"]().drain()
+    else:
+        supplement.seal()
+    supplement.open_supplement()
+    assert list_emailed("signoffs/opened") == ["Company 1, Inc."] * is_returned + ["Company 2, Inc."]
 
 
 @pytest.mark.integration

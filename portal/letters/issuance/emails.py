@@ -42,6 +42,7 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
                 context={
                     **build_letter_context(issue, recipient),
                     "edition": edition,
+                    "supplements": issue.record.get("supplements", {}).get("reference"),
                     "is_published": issue.state is IssueState.published,
                     "has_signed": member_id in signatory_ids,
                     "signature_request_id": recipient.id if by_link else None,

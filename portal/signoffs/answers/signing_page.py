@@ -36,9 +36,11 @@ from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.schedule.marks import list_marked_titles
 from portal.works import service as works
@@ -148,6 +150,26 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         ),
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
     )
+
+
+def load_supplement_page(session: Session, act: Actor, page: SigningPage) -> SigningPage | None:
+    """Return the page of the open supplement that asks the company to sign the text of *page*, if any."""
+    for stage in get_case_stages(session, page.round.campaign_id, page.line.member_id).values():
+        if (
+            (view := stage.round)
+            and "supplements" in view.frame
+            and view.accepts_answers(act.at)
+            and view.revision_digest == page.round.revision_digest
+            and stage.assurance is get_assurance(page.round.frame)
+        ):
+            if isinstance(link := page.request, LinkView):
+                link = replace(
+                    link, round=view, letter_id=view.letter_id, member_id=stage.entry_id or link.member_id
+                )
+                return _load_for_link(session, act, link)
+            grant = act.grant and replace(act.grant, round_id=view.id, letter_id=view.letter_id)
+            return load_signing_page(session, replace(act, grant=grant), source=view.id)
+    return None
 
 
 def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:

@@ -135,7 +135,7 @@ def close_if_finished(session: Session, act: Actor, *, round_id: str) -> None:
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
     if progress.can_countersign_open_round(session, build_round_view(session, row), act.at):
-        _mark_carried(session, system_actor(act.at, act.language), row)
+        _mark_carried(session, system_actor(act.at, act.language), row, officer=act)
 
 
 def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = True) -> RoundView:
@@ -171,7 +171,8 @@ def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = Tr
     return view
 
 
-def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
+def _mark_carried(session: Session, act: Actor, row: Round, *, officer: Actor | None = None) -> RoundView:
+    """Close the round and ask the officers to countersign, except the *officer* who is doing so now."""
     _set_closed_state(row, act, RoundState.carried)
     session.add(
         Countersigning(round_id=row.id, state=CountersigningState.open, quorum_lost=False, opened_at=act.at)
@@ -194,11 +195,12 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
     )
     emails.notify_staff(
         session,
-        act,
+        officer or act,
         template="signoffs/countersign",
         round_=view,
         roles=(Role.officer,),
         context={"tally": counts},
+        with_actor=officer is None,
     )
     return view
 
@@ -307,14 +309,20 @@ def refuse_countersigning(
         act,
         template="signoffs/sent_back",
         round_=view,
-        member_ids=_list_returned_ids(session, row),
+        member_ids=_list_returned_ids(session, view),
         context={"quorum_lost": quorum_lost},
     )
 
 
-def _list_returned_ids(session: Session, row: Round) -> list[str]:
-    """Return the members that a return to drafting concerns. Deferred signatures remain valid."""
-    return sorted(set(list_roll_member_ids(session, row.id)) - deferral.get_deferrals(session, row.id).keys())
+def _list_returned_ids(session: Session, view: RoundView) -> list[str]:
+    """Return those that a return to drafting concerns: for a supplement, only those it would have added."""
+    if "supplements" not in view.frame:
+        return sorted(list_roll_member_ids(session, view.id))
+    answers = {
+        **tally.get_latest_answers(session, view.id),
+        **tally.get_latest_answers(session, view.id, supporters=True),
+    }
+    return [member_id for member_id, answer in answers.items() if answer.approves]
 
 
 def return_if_quorum_lost(session: Session, act: Actor, row: Round) -> None:
@@ -403,7 +411,7 @@ def release_cancelled_round(
         act,
         template="signoffs/sent_back",
         round_=view,
-        member_ids=members.include_merge_targets(session, _list_returned_ids(session, row)),
+        member_ids=members.include_merge_targets(session, _list_returned_ids(session, view)),
         context={"quorum_lost": False, "void_reference": reference},
     )
 
@@ -417,7 +425,8 @@ def _mark_refused(session: Session, act: Actor, row: Round, reason: str | None) 
         msg("The countersigning process"),
     )
     countersigning.reason, countersigning.closed_at, countersigning.closed_by = reason, act.at, act.person_id
-    deferral.schedule_carry_over(session, act, row.id)
+    session.flush()
+    deferral.schedule_carry_over(session, act, build_round_view(session, row))
     return countersigning
 
 

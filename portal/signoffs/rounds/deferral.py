@@ -6,6 +6,7 @@ it. Once that round is sealed or returned, `portal.signoffs.answers.carry_over` 
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Final
 
 import sqlalchemy as sa
@@ -70,9 +71,17 @@ def require_not_carried(session: Session, view: RoundView, member_id: str) -> No
         )
 
 
-def schedule_carry_over(session: Session, act: Actor, round_id: str) -> None:
-    """Queue the job that carries over the round's deferred signatures, if any remain."""
-    if None in get_deferrals(session, round_id).values():
+def is_paused(view: RoundView, at: datetime) -> bool:
+    """Return True if a supplement awaits countersignature, after which the rest of its roll can sign."""
+    is_waiting = view.state is RoundState.carried and view.leads_to_letter and view.frozen_at is None
+    return view.collects_late_signatures and is_waiting and at < view.deadline
+
+
+def schedule_carry_over(session: Session, act: Actor, view: RoundView) -> None:
+    """Queue the job that continues a supplement that was returned, or that still has deferred signatures."""
+    if view.collects_late_signatures and (
+        view.was_returned or None in get_deferrals(session, view.id).values()
+    ):
         queue.enqueue_job(
-            session, CARRY_OVER_JOB, f"{CARRY_OVER_JOB}:{round_id}", {"round_id": round_id}, act.at
+            session, CARRY_OVER_JOB, f"{CARRY_OVER_JOB}:{view.id}", {"round_id": view.id}, act.at
         )

@@ -28,6 +28,7 @@ from portal.signoffs.sign_on.entries import restrict_entries
 
 _DIGEST_LENGTH: Final = 24
 _MAX_DIFFERENCES: Final = 50
+_UNNAMED: Final = digest_of("unnamed")[:_DIGEST_LENGTH]
 
 _Manifest = Mapping[str, list[str]]
 
@@ -137,7 +138,10 @@ def _describe_differences(
                 msg("the works listed for %(company)s have changed", company=name),
             )
             parts = zip(messages, shown[member_id], current[member_id], strict=False)
-            yield from (message for message, before, after in parts if before != after)
+            changed = [message for message, before, after in parts if before != after]
+            # An unnamed company has no printed details, so they come and go with its name.
+            is_implied = (_UNNAMED in shown[member_id]) != (_UNNAMED in current[member_id])
+            yield from (message for message in changed if not (is_implied and message is messages[1]))
         elif member_id in shown:
             yield msg("%(company)s is no longer included", company=name)
         elif member_id in current:

@@ -33,7 +33,7 @@ from portal.signoffs.answers.entry import (
     list_printed_names,
 )
 from portal.signoffs.answers.reservations import RESERVATION_CHANGED_MESSAGE
-from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
+from portal.signoffs.answers.signing_page import SigningPage, load_signing_page, load_supplement_page
 from portal.signoffs.consents import describe_listing
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import (
@@ -49,6 +49,7 @@ from portal.signoffs.preconditions import (
     WITHDRAWAL_CHANGED_MESSAGE,
     get_withdrawal_effect,
 )
+from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
@@ -181,7 +182,16 @@ def render_signing_page(
 
     *link* holds ``token`` and ``sign_in_url`` for a link without a code.
     """
-    act, own = current_actor(), page.own
+    act = current_actor()
+    if (
+        form.decision.raw_data
+        and page.round.frozen_at
+        and (later := db.read(load_supplement_page, act, page))
+    ):
+        page, problems = later, (FieldError("", _SENT_AGAIN_MESSAGE),)
+    own, is_paused = page.own, deferral.is_paused(page.round, act.at)
+    if is_paused and problems:
+        problems = (FieldError("", msg("Signing is paused. Try again later.")),)
     language = choose_text_language(page.document)
     form.bind_to(page.round.id)
     form.section.choices = list(page.document.get_section_titles(language).items())
@@ -207,6 +217,7 @@ def render_signing_page(
         problems=problems,
         code=language,
         is_edited=is_edited,
+        is_paused=is_paused,
         asks_title=own is None or act.grant is not None,
         delegates=own is not None and can_delegate(act, page.round),
         **link,
@@ -313,6 +324,9 @@ def withdraw(round_id: str) -> ResponseReturnValue:
             message = msg("Answer withdrawn. This is your receipt.")
             return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt_.signoff.id)
     ballot = db.read(service.get_ballot, act, round_id=round_id)
+    deferrals = db.fetch(deferral.get_deferrals, round_id)
+    if request.method == "GET" and (carried_to := deferrals.get(ballot.line.member_id)):
+        return redirect(url_for("signoffs.withdraw", round_id=carried_to), 303)
     effect = get_withdrawal_effect(ballot.round, act.at)
     refresh_shown_field(form, effect, WITHDRAWAL_CHANGED_MESSAGE)
     form.key.data = form.key.data or new_id()
@@ -320,7 +334,7 @@ def withdraw(round_id: str) -> ResponseReturnValue:
         "signoffs/withdraw.html",
         ballot=ballot,
         round=ballot.round,
-        effect=effect,
+        effect=None if ballot.line.member_id in deferrals else effect,  # It is not in this supplement.
         form=form,
         problems=form.problems,
     )

@@ -153,7 +153,6 @@ def _render_letter(
 ) -> ResponseReturnValue:
     if form.task.data != LinkTask.sign and not form.decision.raw_data:  # Such a form holds no answer.
         form = LinkForm(formdata=None)
-    form.letter.data = link_view.letter_id
     form.key.data = None  # A link cannot tell whether the key has been used for another answer.
     needs_account = link_view.needs_sign_in or link_view.awaits_enrolment
     return render_signing_page(
