@@ -274,6 +274,11 @@ def test_status_has_one_row_for_each_company_and_one_total(busy):
     assert page.text_content().count("Signed after issue") == 2
     assert "2 signatories in all" in page.text_content()
     assert "of 3 signed" not in page.text_content()
+    round_id = busy.open_supplement()
+    busy.scenario.withdraw(2)
+    busy.countersign(0)
+    db.run(signoffs.return_letter_to_drafting, busy.scenario.officers[1], round_id=round_id, reason="No.")
+    assert sorted(read_status(busy.original.id)[0]) == ["Not", "Signed", "Signed"]
 
 
 @pytest.mark.integration
