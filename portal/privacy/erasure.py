@@ -210,9 +210,9 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
         instead=_get_placeholder_email(person_id),
         signed=_has_signed(session, person_id),
     )
+    erase_applicant(session, addresses)  # First: it finds the signer's companies by address.
     erase_signer(session, act, emails=addresses, name=ERASED_NAME, instead=_get_placeholder_email(person_id))
     erase_planned_signer(session, addresses)
-    erase_applicant(session, addresses)
     erase_reply_contacts(session, addresses)
     outbox.delete_messages_to(session, addresses)
     _delete_stored_responses(session, addresses)

@@ -18,9 +18,9 @@ from portal import db
 from portal.drafting.models import Letter
 from portal.members.models import Member, Merged
 from portal.signoffs.consents import Naming, narrow_consents
-from portal.signoffs.models import SUPPORTER_KIND, Round, Signoff
+from portal.signoffs.models import Round, Signoff
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.sign_on.models import SignOnRequest
+from portal.signoffs.sign_on.models import RetainedChoice, SignOnRequest
 
 # The register belongs to a higher layer, so its models cannot be imported.
 _ISSUES: Final = sa.table("letter_issue", sa.column("id", db.Id), sa.column("campaign_id", db.Id))
@@ -136,24 +136,46 @@ def _query_name_removals(campaign_id: str) -> sa.Executable:
     )
 
 
-def _select_requests(campaign_id: str, owner: sa.SQLColumnExpression[str]) -> sa.Select[Any, Any, Any, Any]:
+def retain_choices(session: Session, is_deleted: sa.ColumnElement[bool]) -> None:
+    """Keep the effect of the sign-on requests that are about to be deleted, without their personal data."""
+    query = _select_signers_requests().add_columns(Letter.campaign_id, SignOnRequest.id).where(is_deleted)
+    columns = ("owner_id", "member_id", "naming", "confirmed_at", "campaign_id", "request_id")
+    session.execute(sa.insert(RetainedChoice).from_select(columns, query.distinct()))
+
+
+def _select_requests(owner: sa.SQLColumnExpression[str]) -> sa.Select[Any, Any, Any, Any]:
     return (
         sa.select(
             owner.label("owner"), SignOnRequest.member_id, SignOnRequest.naming, SignOnRequest.confirmed_at
         )
         .join_from(SignOnRequest, Letter, Letter.id == SignOnRequest.letter_id)
-        .where(Letter.campaign_id == campaign_id, SignOnRequest.confirmed_at.is_not(None))
+        .where(SignOnRequest.confirmed_at.is_not(None))
+    )
+
+
+def _select_signers_requests() -> sa.Select[Any, Any, Any, Any]:
+    """Select signers' sign-on requests, except those accepted for a member or for the company itself."""
+    is_for_member = sa.exists().where(Member.id == SignOnRequest.member_id, ~Member.is_supporter)
+    return (
+        _select_requests(SignatureRequest.member_id)
+        .join(SignatureRequest, SignatureRequest.email_key == SignOnRequest.email_key)
+        .where(SignOnRequest.member_id.is_distinct_from(SignatureRequest.member_id))
+        .where(~SignatureRequest.for_works, ~is_for_member)
     )
 
 
 @db.prepared_query
 def _query_signers_requests(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
-    """Select the sign-on requests of the companies' signers, except those accepted as a member's answer."""
-    is_for_member = sa.exists().where(Member.id == SignOnRequest.member_id, Member.kind != SUPPORTER_KIND)
-    return (
-        _select_requests(campaign_id, SignatureRequest.member_id)
-        .join(SignatureRequest, SignatureRequest.email_key == SignOnRequest.email_key)
-        .where(SignatureRequest.member_id.in_(member_ids), ~SignatureRequest.for_works, ~is_for_member)
+    return sa.union_all(
+        _select_signers_requests().where(
+            Letter.campaign_id == campaign_id, SignatureRequest.member_id.in_(member_ids)
+        ),
+        sa.select(
+            RetainedChoice.owner_id,
+            RetainedChoice.member_id,
+            RetainedChoice.naming,
+            RetainedChoice.confirmed_at,
+        ).where(RetainedChoice.campaign_id == campaign_id, RetainedChoice.owner_id.in_(member_ids)),
     )
 
 
@@ -162,6 +184,8 @@ def _query_by_address(campaign_id: str, keys: tuple[str, ...]) -> sa.Executable:
     """Select the sign-on requests from these addresses, and the companies for which they sign."""
     signers = sa.select(SignatureRequest.email_key, SignatureRequest.member_id, sa.null(), sa.null())
     return sa.union(
-        _select_requests(campaign_id, SignOnRequest.email_key).where(SignOnRequest.email_key.in_(keys)),
+        _select_requests(SignOnRequest.email_key).where(
+            Letter.campaign_id == campaign_id, SignOnRequest.email_key.in_(keys)
+        ),
         signers.where(SignatureRequest.email_key.in_(keys), ~SignatureRequest.for_works),
     )

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.identity.people.email_addresses import address_key
 from portal.notifications import outbox
+from portal.signoffs.answers.earlier_choices import retain_choices
 from portal.signoffs.dto import RoundView
 from portal.signoffs.requests.privacy import RequestedPerson
 from portal.signoffs.sign_on import links
@@ -63,7 +64,12 @@ def has_expired_requests(session: Session, act: Actor, *, kept: timedelta) -> bo
 
 def purge_requests(session: Session, act: Actor, *, kept: timedelta) -> int:
     """Delete unconfirmed requests after 24 hours, and decided ones after *kept*. Return their number."""
-    statement = sa.delete(SignOnRequest).where(_is_expired(act, kept)).returning(SignOnRequest.id)
+    return _delete_requests(session, _is_expired(act, kept))
+
+
+def _delete_requests(session: Session, condition: sa.ColumnElement[bool]) -> int:
+    retain_choices(session, condition)
+    statement = sa.delete(SignOnRequest).where(condition).returning(SignOnRequest.id)
     return len(session.scalars(statement).all())
 
 
@@ -83,4 +89,4 @@ def list_applicants(session: Session) -> list[RequestedPerson]:
 def erase_applicant(session: Session, emails: Collection[str]) -> None:
     """Delete the requests from these addresses. An accepted one's sign-off stays, as evidence."""
     keys = list(map(address_key, emails))
-    session.execute(sa.delete(SignOnRequest).where(SignOnRequest.email_key.in_(keys)))
+    _delete_requests(session, SignOnRequest.email_key.in_(keys))

@@ -80,6 +80,19 @@ class SignOnRequest(Base):
     __table_args__ = (sa.Index("ix_sign_on_request_letter_id_state", "letter_id", "state"),)
 
 
+class RetainedChoice(Base):
+    """The naming choice of a deleted request, which still limits a company that has the same signer."""
+
+    __tablename__ = "retained_choice"
+
+    campaign_id: Mapped[str] = mapped_column(Id, primary_key=True)
+    owner_id: Mapped[str] = mapped_column(Id, primary_key=True, comment="the company that it limits")
+    request_id: Mapped[str] = mapped_column(Id, primary_key=True)
+    member_id: Mapped[str | None] = mapped_column(Id, comment="the supporter for which it was accepted")
+    naming: Mapped[Naming] = mapped_column(enum_type(Naming, "naming"))
+    confirmed_at: Mapped[datetime] = mapped_column(Instant)
+
+
 def select_pending_count(letter_id: str) -> sa.Select[int]:
     """Select the number of the letter's requests that await review."""
     is_pending = SignOnRequest.state == RequestState.pending
