@@ -13,7 +13,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition import brief as briefs
-from portal.drafting.models import Letter, RevisionKind
+from portal.drafting.models import Letter, Revision, RevisionKind
 from portal.drafting.service import LetterView, SupplementedLetter
 from portal.drafting.text.document import Document
 
@@ -23,7 +23,7 @@ def create_supplement_letter(
 ) -> LetterView:
     """Create a supplement whose only revision is *text*, the text issued as letter *letter_id*.
 
-    The revision therefore has the same digest as the original. *of* identifies the letter it supplements.
+    The revision has the original's digest and number. *of* identifies the letter it supplements.
     """
     require_permission(act, Permission.letter_create)
     original = service.load_letter(session, letter_id)
@@ -37,7 +37,11 @@ def create_supplement_letter(
     )
     note = msg("Supplement to %(reference)s", reference=of.reference)
     notes = " / ".join(note.render(language) for language in text.languages)
-    service.add_revision(session, act, new_letter, text, note=notes, kind=RevisionKind.material)
+    numbers = sa.select(Revision.number).filter_by(letter_id=letter_id, digest=text.digest)
+    number = max(session.scalars(numbers), default=1)
+    service.add_revision(
+        session, act, new_letter, text, note=notes, kind=RevisionKind.material, first_number=number
+    )
     return service.load_letter(session, new_letter.id)
 
 

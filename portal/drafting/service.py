@@ -264,7 +264,14 @@ def load_revision_status(session: Session, letter_id: str, revision_id: str) -> 
 
 
 def add_revision(
-    session: Session, act: Actor, view: LetterView, document: Document, *, note: str, kind: RevisionKind
+    session: Session,
+    act: Actor,
+    view: LetterView,
+    document: Document,
+    *,
+    note: str,
+    kind: RevisionKind,
+    first_number: int = 1,
 ) -> RevisionView:
     """Add the next revision. Internal to drafting: the caller locks the letter and checks access and text."""
     require_editable_text(view)
@@ -273,7 +280,7 @@ def add_revision(
     row = Revision(
         id=new_id(),
         letter_id=view.id,
-        number=(view.latest.number if view.latest else 0) + 1,
+        number=view.latest.number + 1 if view.latest else first_number,
         digest=document.digest,
         document=document.as_json(),
         subject=dict(document.subject),
