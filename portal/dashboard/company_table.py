@@ -116,7 +116,7 @@ def load_all_companies(
     """Return every company in name order, with its last contact.
 
     Before a round, this includes the signers that staff have listed but not yet asked. A supplement's table
-    omits the companies that signed the original letter, whose own table has the late answers too.
+    has only the companies that it asks. The original letter's table has the late answers too.
     """
     omitted = _get_omitted_ids(session, status)
     lines = [line for line in progress.load_board_rows(session, act, status) if line.member_id not in omitted]
@@ -177,7 +177,10 @@ def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tu
 
 def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:
     if status.letter and status.letter.supplements:
-        return set(status.letter.supplements.signed)
+        if status.round is None:
+            return set(status.letter.supplements.signed)
+        invited = {row.id for row in board_queries.query_names(session, status.campaign.id)}
+        return invited - {line.member_id for line in get_roll(session, status.round.id)}
     rounds = _list_supplement_rounds(session, status)
     if not (rounds and status.round):
         return set()

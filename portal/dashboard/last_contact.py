@@ -38,6 +38,8 @@ PROGRESS_LABELS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
     MemberProgress.reserved: (msg("Signed with a reservation"), "wait"),
     MemberProgress.abstained: (msg("Abstained"), "plain"),
     MemberProgress.declined: (msg("Declined"), "bad"),
+    MemberProgress.withdrawn: (msg("Withdrew after issue"), "bad"),
+    MemberProgress.merged: (msg("Merged into another member"), "plain"),
 }
 UNDELIVERED_STATES: Final = frozenset({"bounced", "failed"})
 """The states of an email that was not delivered."""

@@ -50,6 +50,8 @@ class MemberProgress(StrEnum):
     reserved = "reserved"
     abstained = "abstained"
     declined = "declined"
+    withdrawn = "withdrawn"
+    merged = "merged"
 
 
 @dataclass(frozen=True)
@@ -321,11 +323,19 @@ def load_board_rows(
     """Return the rows of *member_ids* in that order, or all rows in the name order of the user's language."""
     require_permission(act, Permission.board_read)
     reader, ids = _get_answer_reader(session, act, status), _get_query_ids(status)
+    late = (
+        tally.list_late_withdrawals(session, status.round.id)
+        if status.round and status.round.frozen_at
+        else ()
+    )
+    withdrawn = {signoff.member_id: signoff.at for signoff in late}
     if member_ids is None:
-        lines = (_build_row(facts, reader) for facts in board_queries.query_all_rows(session, *ids))
+        lines = (
+            _build_row(facts, reader, withdrawn) for facts in board_queries.query_all_rows(session, *ids)
+        )
         return sort_members(lines, get_order_rule_for_language(act.language))
     by_id = {facts.member_id: facts for facts in board_queries.query_rows(session, *ids, member_ids)}
-    return tuple(_build_row(by_id[member_id], reader) for member_id in member_ids)
+    return tuple(_build_row(by_id[member_id], reader, withdrawn) for member_id in member_ids)
 
 
 def _get_query_ids(status: CampaignStatus) -> tuple[str, str, str]:
@@ -346,16 +356,22 @@ def _get_progress(facts: Any, reader: AnswerReader) -> tuple[MemberProgress, Vot
     if vote := reader.get_vote(facts, AnswerValidity.waits):
         return MemberProgress.waiting, vote
     if facts.state != "joined":
-        return _PROGRESS_BY_STATE[facts.state], None
+        return _get_participation(facts), None
     if facts.read_at is not None:
         return MemberProgress.read, None
     return MemberProgress.joined if facts.works is None else MemberProgress.works, None
 
 
-def _build_row(facts: Any, reader: AnswerReader) -> BoardRow:
+def _get_participation(facts: Any) -> MemberProgress:
+    is_moved = facts.is_merged and facts.state == "left"
+    return MemberProgress.merged if is_moved else _PROGRESS_BY_STATE[facts.state]
+
+
+def _build_row(facts: Any, reader: AnswerReader, withdrawn: Mapping[str, datetime]) -> BoardRow:
     progress, vote = _get_progress(facts, reader)
-    participation = _PROGRESS_BY_STATE[facts.state]
-    actions = [  # On a tie, the first is preferred.
+    participation = _get_participation(facts)
+    actions: list[tuple[Any, MemberProgress]] = [  # On a tie, the first is preferred.
+        (withdrawn.get(facts.member_id), MemberProgress.withdrawn),
         *([(facts.answered_at, _PROGRESS_BY_CHOICE[vote])] if vote else []),
         (facts.read_at, MemberProgress.read),
         (facts.submitted_at, MemberProgress.works),
@@ -369,7 +385,7 @@ def _build_row(facts: Any, reader: AnswerReader) -> BoardRow:
         reading=facts.reading,
         category=facts.category,
         kind=facts.kind.value,
-        progress=progress,
+        progress=MemberProgress.withdrawn if facts.member_id in withdrawn else progress,
         submitted=facts.works is not None,
         works=facts.works or 0,
         read_at=facts.read_at,

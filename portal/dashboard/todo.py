@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.core.i18n.messages import LazyMessage, join_messages, msg, msg_plural, multilingual_message
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.correspondence.dto import IssueCorrespondence
@@ -449,13 +449,15 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
 def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoItem]:
     """Yield a task for members that withdrew from the issued letter, until a supplement records it."""
     if withdrawals := supplements.list_unrecorded_withdrawals(session, issue):
+        names = [multilingual_message(members.load_member(session, key).names) for key in withdrawals]
         yield TodoItem(
             msg_plural(
                 "%(n)s signatory has withdrawn its signature from %(reference)s since the reference number "
-                "was assigned.",
+                "was assigned: %(names)s",
                 "%(n)s signatories have withdrawn their signatures from %(reference)s since the reference "
-                "number was assigned.",
+                "number was assigned: %(names)s",
                 len(withdrawals),
+                names=join_messages(names),
                 reference=issue.reference,
             ),
             "letters.show",

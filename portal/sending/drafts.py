@@ -18,6 +18,7 @@ from portal.drafting import service as drafting
 from portal.drafting.follow_ups import list_supplement_ids
 from portal.drafting.imports import service as imports
 from portal.drafting.imports.reader import ImportedLetter
+from portal.identity.people.email_addresses import address_key
 from portal.letters.service import find_letter_issue
 from portal.letters.supplements import start_supplement
 from portal.lib.company_names import get_base_key
@@ -29,6 +30,7 @@ from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.privacy import list_requested_people
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import build_roll
@@ -257,6 +259,9 @@ def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
     registry = members.list_members(session, act)
     latest = requests.get_latest_signers(session, act)
     seats = members.get_active_seats_by_member(session, [member.id for member in registry], Role.signatory)
+    asked = {
+        (old.member_id, address_key(old.email)) for old in list_requested_people(session) if not old.for_works
+    }
     suggestions = []
     for member in registry:
         name, email = "", member.contact_email
@@ -264,6 +269,8 @@ def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
             name, email = request.name, request.email
         elif seat := next(iter(seats.get(member.id, ())), None):
             name, email = seat.person_name, seat.email
+        elif (member.id, address_key(email)) in asked:  # Its request was revoked, for example by voiding.
+            email = ""
         suggestions.append(
             Signer(str(get_localized_text(member.names, act.language)), name, email, member.id)
         )

@@ -73,6 +73,8 @@ class SignOnAnswer:
     shown: DisplayedDigests
     confirmed_at: datetime
     corrections: bool = True
+    supporter_id: str | None = None
+    """The record to use again, if the organisation has been a supporter in this case."""
 
 
 class AcceptedAnswer(NamedTuple):
@@ -91,14 +93,15 @@ class Supporter:
     """A supporter's names and location (``line``) and its last answer, with signer and consents.
 
     In the ``state`` ``waits``, the signature counts once a correction's objection period ends. ``left_out``
-    means that it did not sign the current text and no longer can.
+    means that it did not sign the current text and no longer can. A ``deferred`` signature waits for the
+    next supplement.
     """
 
     line: RollLine
     signoff: SignoffView
     printed: SignoffView | None = None
     """The signature as far as staff have accepted its entry, or None if it does not count."""
-    state: Literal["signed", "waits", "sign_again", "left_out", "withdrawn"] = "signed"
+    state: Literal["signed", "waits", "deferred", "sign_again", "left_out", "withdrawn"] = "signed"
 
     @property
     def has_unreviewed_entry(self) -> bool:
@@ -128,7 +131,10 @@ def list_all_supporters(session: Session, act: Actor, *, round_id: str) -> list[
         .join(Round, Round.id == RollEntry.round_id)
     )
     query = query.where(
-        Round.letter_id == row.letter_id, Round.number <= row.number, ~IS_MEMBER, ~is_deferred(Signoff)
+        Round.letter_id == row.letter_id,
+        Round.number <= row.number,
+        ~IS_MEMBER,
+        ~is_deferred(Signoff) | ((Round.id == round_id) & Round.frozen_at.is_(None)),
     )
     history = session.execute(query.order_by(Signoff.member_id, Round.number, Signoff.sequence))
     latest = {line.member_id: (line, answer) for line, answer in history}
@@ -150,6 +156,8 @@ def _describe_absence(
         return Supporter(line, last, state="withdrawn")
     if validity is AnswerValidity.waits:
         return Supporter(line, last, state="waits")
+    if validity is AnswerValidity.counts:
+        return Supporter(line, last, state="deferred")
     can_sign = row.closed_at is None and takes_supporters(row.frame)
     return Supporter(line, last, state="sign_again" if can_sign else "left_out")
 
@@ -179,10 +187,10 @@ def accept_entry(session: Session, act: Actor, *, round_id: str, signoff_id: str
 def accept_answers(
     session: Session, act: Actor, *, round_id: str, answers: Sequence[SignOnAnswer]
 ) -> list[AcceptedAnswer]:
-    """Record each answer as a new supporter's signature, in order. The caller emails the signers.
+    """Record each answer as a supporter's signature, in order. The caller emails the signers.
 
     This is possible until an officer countersigns, and takes the same number of statements for any number of
-    answers. Raises `Conflict` if the round takes no supporters, and `StaleDataError` if an answer is about
+    new supporters. Raises `Conflict` if the round takes none, and `StaleDataError` if an answer is about
     another text (see `find_signed_text`).
     """
     view = _lock_round(session, act, round_id)
@@ -192,22 +200,35 @@ def accept_answers(
         shown: restrict_to_supporter(_require_signed_text(session, view, shown))
         for shown in {answer.shown for answer in answers}
     }
-    names = [{answer.language: answer.organisation} for answer in answers]
-    lines, requests, rows = [], [], []
-    ids = create_supporters(session, act, zip(names, (answer.logo for answer in answers), strict=True))
-    for member_id, org, answer in zip(ids, names, answers, strict=True):
+    newcomers = [({new.language: new.organisation}, new.logo) for new in answers if not new.supporter_id]
+    new_ids = iter(create_supporters(session, act, newcomers))
+    lines, requests, rows, accepted = [], [], [], []
+    for answer in answers:
+        member_id, org = answer.supporter_id or next(new_ids), {answer.language: answer.organisation}
         line = RollLine(member_id, SUPPORTER_KIND, org, answer.language, "", "", "", 0, None, None, 0, act.at)
-        lines.append({"round_id": round_id, **serialize_roll_line(line), "location": answer.location})
-        requests.append(request := _build_request(act, view, member_id, answer))
-        signer, signoff = _describe_answer(session, act, texts[answer.shown], line, answer, request["id"])
-        rows.append(build_signoff_row(signer, signoff, sequence=1))
+        if not (answer.supporter_id and session.get(RollEntry, (round_id, member_id))):
+            lines.append({"round_id": round_id, **serialize_roll_line(line), "location": answer.location})
+        request = _build_request(act, view, member_id, answer)
+        request_id = (answer.supporter_id and _resume_request(session, request)) or request["id"]
+        if request_id == request["id"]:
+            requests.append(request)
+        signer, signoff = _describe_answer(session, act, texts[answer.shown], line, answer, request_id)
+        history = tally.list_signoff_history(session, round_id, member_id) if answer.supporter_id else ()
+        rows.append(build_signoff_row(signer, signoff, sequence=len(history) + 1))
+        accepted.append(AcceptedAnswer(member_id, rows[-1]["id"], request_id))
     db.bulk_insert(session, RollEntry.__table__, lines)
     db.bulk_insert(session, SignatureRequest.__table__, requests)
     store_signoffs(session, act, rows)
-    return [
-        AcceptedAnswer(row["member_id"], row["id"], request["id"])
-        for row, request in zip(rows, requests, strict=True)
-    ]
+    return accepted
+
+
+def _resume_request(session: Session, request: Mapping[str, Any]) -> str | None:
+    """Move the same person's request for this letter to the round of *request*, and return its id."""
+    for old in dispatch.lock_current(session, request["letter_id"], [request["member_id"]]):
+        if dispatch.is_same_person(old, SignatureRequest(**request)):
+            old.round_id = request["round_id"]
+            return old.id
+    return None
 
 
 def accept_as_member(
@@ -345,7 +366,7 @@ def _describe_answer(
         round=view,
         line=line,
         decision=Decision.approve,
-        key=request_id,
+        key=new_id(),
         submission=SubmissionRef(),
         consents=consents,
         authority={"basis": answer.title, "signature_request": request},

@@ -259,7 +259,7 @@ def test_public_page_query_count_does_not_grow_with_supporters(issued):
         return len(statements)
 
     issued.run(letters.publish_issue)
-    first, second, third = count_statements(1), count_statements(1), count_statements(40)
+    first, second, third = count_statements(1), count_statements(2), count_statements(40)
     assert third - second == second - first > 0
 
 

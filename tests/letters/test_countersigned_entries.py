@@ -20,6 +20,7 @@ from portal.signoffs import tally
 from portal.signoffs.models import Countersignature
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.schedule.entries import list_entries, require_entries_seen
+from portal.signoffs.supporters import list_all_supporters
 from tests.application.small_app import client_of
 from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import configure
@@ -167,6 +168,9 @@ def test_old_tab_names_the_swapped_companies_and_leaves_signing_open(supplement)
 @pytest.mark.both_databases
 def test_newcomers_are_sealed_in_the_next_supplement_with_their_own_evidence(busy):
     scenario, late = busy.scenario, busy.late
+    assert [one.state for one in db.read(list_all_supporters, scenario.staff, round_id=late.round_id)] == [
+        "deferred"
+    ]
     scenario.staff = scenario.at(scenario.staff, scenario.round.deadline + timedelta(minutes=1))
     assert busy.seal() == ["Company 1, Inc."]
     assert busy.record["quorum"]["tally"]["approved"] == 1

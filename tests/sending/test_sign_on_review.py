@@ -16,20 +16,27 @@ from portal.api.v1 import sign_on as api
 from portal.core.errors import Conflict, Forbidden
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.correspondence.escalation import documents, press
 from portal.dashboard import exports
 from portal.dashboard.signers import list_signers
+from portal.letters import service as letters
 from portal.letters.preflight.service import check_round
 from portal.members import service as members
 from portal.members.registry.logos import describe_image
 from portal.notifications.delivery import deliver_due
 from portal.notifications.inbox import read_inbox_message
+from portal.privacy import erasure
 from portal.rehearsal import scenario
+from portal.sending.drafts import suggest_signers
 from portal.sending.sign_on import queue, review
 from portal.sending.sign_on.queue import is_free_mail
 from portal.signoffs import service as signoffs
+from portal.signoffs.requests.case import choose_stage
+from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.schedule.entries import list_entries
 from portal.signoffs.sign_on import links
+from portal.signoffs.sign_on.lifecycle import purge_requests
 from portal.signoffs.sign_on.models import SignOnRequest
 from portal.signoffs.voiding.service import void_approval
 from tests.lib.pdf.test_image_resize import make_image
@@ -87,13 +94,18 @@ class Desk:
 
     def issue(self, app):
         self.close()
-        digests = {"revision_digest": self.round.revision_digest, "frame_digest": self.round.frame_digest}
-        db.run(signoffs.countersign_letter, self.staff, round_id=self.round.id, ask_to_issue=False, **digests)
-        scenario.seal_letter(self.staff, self.round.letter_id, app.extensions["rensho-house"])
+        self.seal(app, self.round)
 
-    def resend(self):
+    def seal(self, app, view):
+        digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
+        db.run(signoffs.countersign_letter, self.staff, round_id=view.id, ask_to_issue=False, **digests)
+        scenario.seal_letter(self.staff, view.letter_id, app.extensions["rensho-house"])
+
+    def resend(self, *edits):
         db.run(signoffs.cancel_round, self.staff, round_id=self.round.id, reason="Too early.")
-        self.round = self.office.send(rule="1")
+        for old, new in edits:
+            self.office.edit(old, new)
+        self.round = self.office.send(rule="1", note="Reworded." if edits else "")
 
     def list_templates(self, address):
         rows = self.office.column("SELECT recipient || ' ' || template FROM message ORDER BY id")
@@ -368,11 +380,24 @@ def test_supporter_is_told_when_strict_assurance_leaves_it_out(app, desk):
 @pytest.mark.integration
 def test_supporter_that_missed_a_revision_hears_of_the_issue_and_can_join_late(app, desk):
     desk.accept(desk.ask("Nova", email="pat@nova.example"))
-    desk.resend()
+    (first_id,) = desk.office.column("SELECT id FROM signature_request WHERE email = 'pat@nova.example'")
+    desk.resend(("fees as", "dues as"))
     desk.issue(app)
     assert "letters/issued" in desk.list_templates("pat@nova.example")
     desk.accept(desk.ask("Nova", email="pat@nova.example"))
-    assert desk.supporters == ["Nova"]
+    (row,) = desk.queue.rows
+    assert (row.supporter.state, row.supporter.signoff.act["round"]["revision"]) == ("signed", 2)
+    assert "Not asked yet" not in client_for(app, desk.staff.person_id).get(f"/rounds/{row.round.id}").text
+    db.run(signoffs.close_round, desk.staff, round_id=row.round.id)
+    desk.seal(app, row.round)
+    stage = db.fetch(
+        lambda session: choose_stage(session, desk.staff.at, session.get(SignatureRequest, first_id))
+    )
+    app.config["WTF_CSRF_ENABLED"] = False
+    path = f"/drafts/{row.round.letter_id}/signers/{row.supporter.line.member_id}"
+    client_for(app, desk.staff.person_id).post(path, data={"name": "Kim Lee", "email": "kim@nova.example"})
+    assert first_id in desk.office.column("SELECT id FROM signature_request WHERE revoked_at IS NOT NULL")
+    assert stage.round_id == row.round.id
 
 
 @pytest.mark.integration
@@ -417,3 +442,39 @@ def test_second_request_narrows_a_signature_until_it_is_issued(app, desk):
     assert ("Nova" in editions, "Tide" in editions) == (False, True)
     desk.ask("Tide", naming="unnamed", confirmed_at=desk.staff.at + timedelta(hours=1), **tide)
     assert [row.as_json()["naming"] for row in desk.queue.rows] == ["unnamed", "public"]
+    issue = db.fetch(letters.find_letter_issue, desk.round.letter_id)
+    case = press.build_public_case(db.read(letters.preview_public_letter, desk.staff, issue_id=issue.id))
+    text = documents.render_document_text(documents.build_press_statement(case), "en")
+    for part in ("of 1 member", "2 supporters from outside", "Tide (supporter)", "1 signatory is not named"):
+        assert part in text
+
+
+@pytest.mark.parametrize(
+    ("decide", "is_erased"),
+    [(review.reject_requests, True), (review.reject_requests, False), (review.accept_requests, True)],
+)
+def test_narrower_choice_outlasts_its_request(desk, decide, is_erased):
+    desk.accept(desk.ask("Nova", **SAME_ADDRESS))
+    desk.run(decide, request_ids=desk.ask("Nova Holdings", naming="unnamed", **SAME_ADDRESS))
+    if is_erased:
+        person = next(p for p in db.read(list_signers, desk.staff) if p.email == "pat@nova.example")
+        preview = db.read(erasure.preview_erasure, desk.staff, person_id=person.id)
+        db.run(erasure.erase_account, desk.staff, person_id=person.id, shown=preview.digest)
+    else:
+        db.run(purge_requests, desk.staff, kept=timedelta(0))
+    assert not desk.office.column("SELECT id FROM sign_on_request")
+    assert {row.as_json()["naming"] for row in desk.queue.rows} == {"unnamed"}
+
+
+def test_voided_signers_address_is_not_suggested(desk):
+    desk.answer_for_acme(*desk.ask("Acme", email="jane@acme.example"))
+    db.run(
+        lambda session, _act: session.execute(
+            sa.text("UPDATE member SET contact_email = 'jane@acme.example'")
+        ),
+        desk.staff,
+    )
+    (signoff_id,) = desk.office.column("SELECT id FROM signoff")
+    db.run(void_approval, desk.staff, round_id=desk.round.id, signoff_id=signoff_id, reason="No authority.")
+    emails = {signer.company: signer.email for signer in db.read(suggest_signers, desk.staff)}
+    assert (emails["Acme, Inc."], emails["Delta GmbH"]) == ("", "jane@acme.example")

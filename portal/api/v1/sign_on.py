@@ -50,8 +50,8 @@ class Supporter(ResponseModel):
     state: Annotated[
         str,
         Field(
-            description="signed, waits (for the end of an objection period), sign_again, left_out (did not "
-            "sign the final text) or withdrawn."
+            description="signed, waits (for the end of an objection period), deferred (to the next "
+            "supplement), sign_again, left_out (did not sign the final text) or withdrawn."
         ),
     ]
     naming: str

@@ -19,7 +19,7 @@ from portal.drafting.text.document import Block, BlockKind, Document, Section, d
 from portal.drafting.text.inline import escape_inline, to_plain_text
 from portal.letters.pdf.labels import format_western_date
 from portal.letters.record.supporters import count_supporters
-from portal.letters.register.addenda import LetterAddenda
+from portal.letters.register.addenda import LetterAddenda, SignatoryStatus
 
 LANGUAGES: Final = ("en", "ja")
 """The languages of generated documents, regardless of the letter's. A follow-up uses the letter's."""
@@ -252,13 +252,31 @@ def render_document_text(document: Document, language: str) -> str:
 
 def _build_summary_part(case: EscalationCase) -> DocumentPart:
     heading = msg("Statement") if is_statement(case.letter["addressee"]) else msg("Letter")
-    return heading, [case.summary, *case.sequel.list_messages(withdrawals=True)]
+    opening = [case.summary]
+    if case.letter["signatories"]["total"] and (count := count_supporters(case.letter)):
+        opening.append(
+            msg_plural(
+                "%(n)s supporter from outside the association also signed.",
+                "%(n)s supporters from outside the association also signed.",
+                count,
+            )
+        )
+    return heading, [*opening, *case.sequel.list_messages(withdrawals=True)]
+
+
+def _list_current_names(entries: Sequence[SignatoryStatus]) -> list[LazyMessage]:
+    return [multilingual_message(entry.names) for entry in entries if entry.names and not entry.withdrew_at]
 
 
 def _build_supporters_part(case: EscalationCase) -> DocumentPart:
-    names = case.sequel.signatory_names
-    paragraphs = [*map(multilingual_message, names)]
-    if unnamed := case.sequel.total + case.sequel.supporter_total - len(names):
+    letters = (case.sequel, *case.sequel.active_supplements.values())
+    paragraphs = [name for letter in letters for name in _list_current_names(letter.names)]
+    paragraphs += [
+        msg("%(name)s (supporter)", name=name)
+        for letter in letters
+        for name in _list_current_names(letter.supporters.names)
+    ]
+    if unnamed := case.sequel.total + case.sequel.duplicates + case.sequel.supporter_total - len(paragraphs):
         paragraphs.append(
             msg_plural("%(n)s signatory is not named.", "%(n)s signatories are not named.", unnamed)
             if case.sequel.supporter_total

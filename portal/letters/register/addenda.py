@@ -116,6 +116,8 @@ class LetterAddenda:
     supporters: SupporterGroup = SupporterGroup()
     date: str = ""
     round_id: str = ""
+    duplicates: int = 0
+    """The signatures, here or in `active_supplements`, that repeat a company's because of a merge."""
 
     @property
     def active_supplements(self) -> dict[str, LetterAddenda]:
@@ -130,7 +132,10 @@ class LetterAddenda:
     def total(self) -> int:
         """The number of members that currently support the letter."""
         return (
-            self.signed - self.gone + sum(supplement.total for supplement in self.active_supplements.values())
+            self.signed
+            - self.gone
+            - self.duplicates
+            + sum(supplement.total for supplement in self.active_supplements.values())
         )
 
     @property
@@ -143,7 +148,9 @@ class LetterAddenda:
     def has_only_additions(self) -> bool:
         """Whether the supplements in `active_supplements` are all that has happened since the issue."""
         letters = (self, *self.active_supplements.values())
-        is_changed = any(letter.gone or letter.supporters.gone or letter.notices for letter in letters)
+        is_changed = any(
+            letter.gone or letter.supporters.gone or letter.notices or letter.duplicates for letter in letters
+        )
         return not is_changed and len(self.active_supplements) == len(self.supplements)
 
     @property
@@ -165,10 +172,18 @@ class LetterAddenda:
             *self.iter_own_messages(withdrawals=withdrawals),
             *self._describe_supplements(),
         ]
+        if self.duplicates:
+            messages.append(
+                msg_plural(
+                    "%(n)s signature is not counted separately, because members have since been merged.",
+                    "%(n)s signatures are not counted separately, because members have since been merged.",
+                    self.duplicates,
+                )
+            )
         if (
             self.stands
             and self.supporter_total
-            and (self.gone or self.supporters.gone or self.active_supplements)
+            and (self.gone or self.duplicates or self.supporters.gone or self.active_supplements)
         ):
             messages.append(
                 msg_plural(
@@ -177,7 +192,7 @@ class LetterAddenda:
                     self.total + self.supporter_total,
                 )
             )
-        elif self.stands and (self.gone or self.active_supplements):
+        elif self.stands and (self.gone or self.duplicates or self.active_supplements):
             messages.append(
                 msg_plural(
                     "The letter now has the support of %(n)s member.",

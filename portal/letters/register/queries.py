@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -30,6 +31,7 @@ from portal.letters.register.addenda import (
     SignatoryStatus,
     SupporterGroup,
 )
+from portal.members.member_merge import map_merged_ids
 from portal.signoffs import tally
 
 _HIDDEN_TEXT: Final = {"en": "(Text not shown in this edition)", "ja": "（この版では内容を掲げません）"}
@@ -62,7 +64,7 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
     withdrawn_supporters = (
         sum(entry["member"] in withdrawn for entry in list_supporters(row.record)) if withdrawn else 0
     )
-    return LetterAddenda(
+    addenda = LetterAddenda(
         signed=projection["signatories"]["total"],
         gone=len(withdrawn) - withdrawn_supporters,
         names=names[:named_members],
@@ -88,6 +90,18 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
         first=RelatedLetter(original.reference, original.state in IN_FORCE_STATES) if original else None,
         stands=row.state in IN_FORCE_STATES and (original is None or original.state in IN_FORCE_STATES),
     )
+    return addenda if original else replace(addenda, duplicates=_count_duplicates(session, row, addenda))
+
+
+def _count_duplicates(session: Session, row: Issue, addenda: LetterAddenda) -> int:
+    if not (merged := map_merged_ids(session)):
+        return 0
+    companies: list[str] = []
+    for issue in (row, *(get_issue_by_reference(session, key) for key in addenda.active_supplements)):
+        signed = {entry["member"] for entry in issue.record["signatories"]["named"]}
+        signed -= {signoff.member_id for signoff in tally.list_late_withdrawals(session, issue.round_id)}
+        companies += (merged.get(key, key) for key in signed)
+    return len(companies) - len(set(companies))
 
 
 def get_issue_by_reference(session: Session, reference: str) -> Issue:

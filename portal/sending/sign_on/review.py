@@ -7,7 +7,7 @@ serialises the reviewers, so two of them cannot add the same organisation.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -23,11 +23,14 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.identity.people.email_addresses import address_key
 from portal.letters.supplements import get_or_open_round
+from portal.members.models import Member
 from portal.notifications import outbox
+from portal.sending.matching import get_name_keys
 from portal.sending.sign_on.queue import PendingRequest, Queue, find_queue
 from portal.signoffs import supporters
 from portal.signoffs.emails import build_round_context
 from portal.signoffs.requests import tokens
+from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
 from portal.signoffs.sign_on.models import RequestState, SignOnRequest
 
 
@@ -82,7 +85,9 @@ def reject_requests(session: Session, act: Actor, *, letter_id: str, request_ids
     _record_decision(
         session, act, queue, RequestState.rejected, dict.fromkeys(request.id for request in selected)
     )
-    signers = {address_key(row.email) for row in queue.rows if row.supporter.state in {"signed", "waits"}}
+    signers = {
+        address_key(row.email) for row in queue.rows if row.supporter.state in {"signed", "waits", "deferred"}
+    }
     messages = [
         _build_email(
             act,
@@ -138,10 +143,37 @@ def _accept(
         round_id = (
             get_or_open_round(session, act, letter_id=original.letter_id) if queue.is_issued else original.id
         )
-        answers = [request.answer for request in eligible]
+        answers = _match_returning(session, queue, [request.answer for request in eligible])
         accepted = supporters.accept_answers(session, act, round_id=round_id, answers=answers)
         _record_acceptance(session, act, queue, list(zip(eligible, accepted, strict=True)), as_member=False)
     return Outcome([request.id for request in eligible], skipped)
+
+
+def _match_returning(
+    session: Session, queue: Queue, answers: Sequence[supporters.SignOnAnswer]
+) -> list[supporters.SignOnAnswer]:
+    """Link each answer to the case's supporter with its name and address, unless that one is listed."""
+    query = (
+        sa.select(Member.id, Member.names, SignatureRequest.email_key)
+        .join(SignatureRequest, SignatureRequest.member_id == Member.id)
+        .where(Member.is_supporter, is_for_case(queue.original.campaign_id), IS_CURRENT)
+    )
+    known = {
+        (row.email_key, key): row.id
+        for row in session.execute(query.order_by(Member.id))
+        for name in row.names.values()
+        for key in get_name_keys(name)[0]
+    }
+    taken: set[str | None] = {None, *(row.supporter.line.member_id for row in queue.rows if row.is_listed)}
+    matched = []
+    for answer in answers:
+        ids = (
+            known.get((address_key(answer.email), key))
+            for key in sorted(get_name_keys(answer.organisation)[1])
+        )
+        matched.append(replace(answer, supporter_id=next((id_ for id_ in ids if id_ not in taken), None)))
+        taken.add(matched[-1].supporter_id)
+    return matched
 
 
 def _record_acceptance(

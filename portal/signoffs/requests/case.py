@@ -60,6 +60,9 @@ def choose_stage(
     if letter_id is not None and letter_id in stages:
         return stages[letter_id]
     own = stages[own.letter_id]
+    if own.for_supporter and own.round:  # It may have missed the letter and signed a supplement.
+        digest = own.round.revision_digest
+        own = next(new for new in stages.values() if new.round and new.round.revision_digest == digest)
     candidates = (stage for stage in (own, *stages.values()) if stage.assurance is own.assurance)
     return next((stage for stage in candidates if stage.is_open(at)), own)
 

@@ -9,7 +9,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
-from portal.dashboard import member_merge
+from portal.dashboard import member_merge, progress, todo
 from portal.identity import service as identity
 from portal.letters import service, supplements
 from portal.letters.issuance import service as issuance
@@ -108,13 +108,26 @@ def test_merged_company_removes_name_and_approval_for_both_entries_at_once(scena
     survivor = signatory(scenario, 1)
     ballot = db.read(signoffs.get_ballot, survivor, round_id=issue.round_id)
     assert {signoff.id for signoff in ballot.acts} == set(receipts[:2])
+    status, ids = (
+        db.read(progress.get_campaign_status, scenario.staff, scenario.campaign_id),
+        tuple(scenario.member_ids[:3]),
+    )
+    assert (
+        db.read(progress.load_board_rows, scenario.staff, replace(status, round=None), ids)[0].progress
+        == "merged"
+    )
 
     db.run(supplements.withdraw_name, survivor, issue_id=issue.id)
     page = db.read(service.preview_public_letter, scenario.staff, issue_id=issue.id)
     assert [names["en"] for names in page.sequel.signatory_names] == ["Company 2, Inc."]
+    assert page.sequel.list_messages()[-1].render("en") == "The letter now has the support of 2 members."
 
     assert scenario.withdraw(1, key="the-same-form") == scenario.withdraw(1, key="the-same-form")
     assert db.read(service.preview_public_letter, scenario.staff, issue_id=issue.id).sequel.total == 1
+    rows = db.read(progress.load_board_rows, scenario.staff, status, ids)
+    assert [row.progress for row in rows] == ["withdrawn", "withdrawn", "approved"]
+    todos = db.read(todo.get_campaign_todos, scenario.staff, status).all_items
+    assert any("Company 1, Inc." in item.sentence.render("en") for item in todos)
     with pytest.raises(Conflict, match="already"):
         scenario.withdraw(1)
 
