@@ -79,6 +79,7 @@ def list_company_ids(session: Session, member_id: str) -> tuple[str, ...]:
     return _list_with_merged(session, get_company_id(session, member_id))
 
 
+@db.cached_query
 def map_merged_ids(session: Session) -> dict[str, str]:
     """Return the current ID of every entry that has been merged, by its own ID."""
     merged_ids = session.scalars(sa.select(Merged.member_id)).all()

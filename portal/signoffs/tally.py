@@ -193,6 +193,7 @@ def list_members_with_withdrawals(session: Session, round_id: str) -> Sequence[s
     return session.scalars(query.distinct().order_by(Signoff.member_id)).all()
 
 
+@db.cached_query
 def list_late_withdrawals(session: Session, round_id: str) -> tuple[SignoffView, ...]:
     """Return the withdrawals made after the letter received its number, oldest first."""
     rows = session.scalars(
