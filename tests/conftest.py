@@ -28,13 +28,18 @@ from portal.models import load_models
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
 from portal.signoffs.rounds.preflight import configure_preflight
-from tests.support.column_limits import build_limit_triggers
+from tests.support.column_limits import add_column_limits
 from tests.support.network import no_network  # noqa: F401 - autouse: blocks network access
 from tests.support.programs import POSTGRES, postgres_program
 from tests.support.tiers import SOAK, sample_size
 from tools.datasets import TEST_DATA
 
-pytest_plugins = ["pytester", "tests.support.speedups", "tests.support.time_limits"]
+pytest_plugins = [
+    "pytester",
+    "tests.support.collection",
+    "tests.support.speedups",
+    "tests.support.time_limits",
+]
 
 
 _MIN_FREE_BYTES = 6 << 30
@@ -228,10 +233,9 @@ def sqlite_template(tmp_path_factory: pytest.TempPathFactory) -> Path:
     database = db.Database(f"sqlite:///{path}")
     with database.write.begin() as connection:
         db.Base.metadata.create_all(connection)
-        for statement in build_limit_triggers():
-            connection.exec_driver_sql(statement)
     with database.write.connect() as connection:
         connection.exec_driver_sql("COMMIT")
+        add_column_limits(connection.connection.driver_connection)
         connection.exec_driver_sql("PRAGMA wal_checkpoint(TRUNCATE)")
     database.dispose()
     return path

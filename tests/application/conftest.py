@@ -19,6 +19,7 @@ from portal.rehearsal import demo
 from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
 from tests.application.demo_after_issue import finish_demo_campaign
 from tests.application.html_checks import ValidatingClient
+from tests.application.small_app import small_app
 from tests.support.network import no_network  # noqa: F401 - autouse
 from tests.support.sessions import bypass_step_up, start_test_session
 
@@ -91,6 +92,13 @@ def app(installation: Installation) -> Iterator[Flask]:
     mailer.configure_mailer(installation.mailer)
     yield installation.app
     db.set_database(None)
+
+
+@pytest.fixture
+def empty_app(tmp_path: Path, sqlite_database: db.Database) -> Iterator[Flask]:
+    """Yield the application in demo mode without the demo's data, which takes seconds to create."""
+    with small_app(tmp_path, sqlite_database, demo=True) as application:
+        yield application
 
 
 _SEATS = """

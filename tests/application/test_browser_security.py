@@ -96,8 +96,8 @@ def test_pages_that_require_sign_in_are_not_cacheable(app: Flask, personas) -> N
 
 @pytest.mark.asvs("13.4.4")
 @pytest.mark.parametrize("method", ["TRACE", "TRACK", "CONNECT", "PUT", "DELETE"])
-def test_unused_http_methods_return_405(app: Flask, method: str) -> None:
-    assert app.test_client().open("/sign-in", method=method).status_code == 405
+def test_unused_http_methods_return_405(empty_app: Flask, method: str) -> None:
+    assert empty_app.test_client().open("/sign-in", method=method).status_code == 405
 
 
 @pytest.mark.asvs("13.4.1", "13.4.3")
@@ -113,8 +113,8 @@ def test_unused_http_methods_return_405(app: Flask, method: str) -> None:
         "/var/",
     ],
 )
-def test_directory_listings_and_git_files_are_not_served(app: Flask, url: str) -> None:
-    assert app.test_client().get(url).status_code == 404
+def test_directory_listings_and_git_files_are_not_served(empty_app: Flask, url: str) -> None:
+    assert empty_app.test_client().get(url).status_code == 404
 
 
 @pytest.mark.asvs("13.4.5", "15.2.3")

@@ -62,25 +62,25 @@ def fetch_styleguide(app: Flask) -> str:
     return str(app.test_client().get("/styleguide").text)
 
 
-def test_the_styleguide_shows_every_component(app: Flask) -> None:
+def test_the_styleguide_shows_every_component(empty_app: Flask) -> None:
     macros = set(_MACRO.findall((TEMPLATES / "components.html").read_text("utf-8")))
     used = set(re.findall(r"\bui\.(\w+)\(", (TEMPLATES / "styleguide.html").read_text("utf-8")))
     assert macros - used - set(NOT_IN_STYLEGUIDE) == set()
     assert set(NOT_IN_STYLEGUIDE) <= macros, "a listed macro no longer exists"
-    page(fetch_styleguide(app), "/styleguide")
+    page(fetch_styleguide(empty_app), "/styleguide")
 
 
-def test_styleguide_returns_404_outside_demo_mode(app: Flask) -> None:
-    settings = app.extensions["rensho-settings"]
-    app.extensions["rensho-settings"] = replace(settings, demo=False)
+def test_styleguide_returns_404_outside_demo_mode(empty_app: Flask) -> None:
+    settings = empty_app.extensions["rensho-settings"]
+    empty_app.extensions["rensho-settings"] = replace(settings, demo=False)
     try:
-        assert app.test_client().get("/styleguide").status_code == 404
+        assert empty_app.test_client().get("/styleguide").status_code == 404
     finally:
-        app.extensions["rensho-settings"] = settings
+        empty_app.extensions["rensho-settings"] = settings
 
 
-def test_templates_use_only_component_and_layout_css_classes(app: Flask) -> None:
-    known = LAYOUT_CLASSES | find_css_classes(fetch_styleguide(app))
+def test_templates_use_only_component_and_layout_css_classes(empty_app: Flask) -> None:
+    known = LAYOUT_CLASSES | find_css_classes(fetch_styleguide(empty_app))
     for name in COMPONENT_TEMPLATES:
         known |= find_css_classes((TEMPLATES / name).read_text("utf-8"))
     unknown_by_template = {}

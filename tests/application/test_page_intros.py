@@ -78,9 +78,9 @@ def test_japanese_pages_have_valid_intro_and_name_the_users_organisation(app: Fl
     ids=["absent", "English", "Japanese", "fragment", "long"],
 )
 def test_page_intro_check_detects_fragments_and_overlong_text(
-    app: Flask, intro: str | None, problem: str
+    empty_app: Flask, intro: str | None, problem: str
 ) -> None:
     template = '{% import "components.html" as ui %}{{ ui.head("Log", intro=intro) }}'
-    with app.test_request_context():
-        html = app.jinja_env.from_string(template).render(intro=intro)
+    with empty_app.test_request_context():
+        html = empty_app.jinja_env.from_string(template).render(intro=intro)
     assert (find_intro_problem(html) or "").partition(":")[0] == problem

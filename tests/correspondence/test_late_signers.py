@@ -1,6 +1,6 @@
 """Companies join an issued letter through the "Add signers" and "Countersign and add" buttons."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import lxml.html
 import pytest
@@ -26,7 +26,7 @@ from tests.letters.register.test_signers_after_issue import list_recipients
 from tests.sending.test_sign_on import Visitor
 from tests.signoffs.requests.helpers import client_with, configure, start_code_session
 from tests.signoffs.rounds.test_progress import list_mail
-from tests.signoffs.scenario import CONSENTS
+from tests.signoffs.scenario import CONSENTS, start_of_minute
 
 pytestmark = pytest.mark.both_databases
 
@@ -37,7 +37,7 @@ PUBLIC = {**CONSENTS, "naming": "public", "listing": "withheld"}
 @pytest.fixture
 def issued(app, make_scenario):
     """A letter that members 0 and 1 signed, and members 2 and 3 did not answer."""
-    scenario = make_scenario(4, officers=1, at=datetime.now(UTC))
+    scenario = make_scenario(4, officers=1, at=start_of_minute())
     configure(assurance="standard")
     scenario.open("2", deadline=scenario.staff.at + timedelta(days=3))
     return issue_open_vote(app, scenario)

@@ -28,6 +28,7 @@ from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.conftest import make_actor
 from tests.signoffs.scenario import build_scenario, new_alphabetic_id
+from tests.support.db_snapshots import fill_or_restore
 from tests.support.sessions import client_for
 
 AT = datetime(2026, 11, 22, 9, tzinfo=UTC)
@@ -186,7 +187,7 @@ def create_search_data() -> SearchData:
 
 @pytest.fixture
 def data(database) -> SearchData:
-    return create_search_data()
+    return fill_or_restore("search", create_search_data)
 
 
 def count_hits(act: Actor, text: str, kind: SearchKind | None = None) -> dict[str, int]:
@@ -376,7 +377,7 @@ def test_search_validation_and_suggestions_never_raise(text):
 
 @pytest.fixture
 def web_data(app) -> SearchData:
-    return create_search_data()
+    return fill_or_restore("search", create_search_data)
 
 
 def client_for_actor(app: Flask, act: Actor):

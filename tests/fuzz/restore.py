@@ -9,7 +9,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from portal import db
-from tests.support.column_limits import build_limit_triggers
+from tests.support.column_limits import add_column_limits
 
 
 class RestorePoint(ABC):
@@ -55,7 +55,7 @@ class _Sqlite(RestorePoint):
         self._driver.backup(self._original)
 
     def keep(self) -> None:
-        self._driver.executescript(";".join(build_limit_triggers()))
+        add_column_limits(self._driver)
         self._driver.backup(self._copy)
         self._version = self.rows("PRAGMA data_version")
 

@@ -5,10 +5,10 @@ import shutil
 import sqlite3
 import threading
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import replace
 from datetime import datetime
-from functools import cache, partial, wraps
+from functools import cache, lru_cache, partial, wraps
 from hashlib import sha256
 from itertools import cycle
 from pathlib import Path
@@ -20,16 +20,19 @@ import sqlalchemy as sa
 from argon2 import PasswordHasher
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
+from cryptography.hazmat.primitives.serialization import pkcs12
 from flask import Flask
 from flask.templating import Environment
-from jinja2.bccache import Bucket, BytecodeCache
+from jinja2.bccache import Bucket, FileSystemBytecodeCache
 from sqlalchemy.util import LRUCache
 from werkzeug.routing import Rule
 from whitenoise import WhiteNoise
 
 from portal import db
+from portal.core.ids import new_id
 from portal.db import migrations
 from portal.drafting.readiness import context as readiness_context
+from portal.drafting.readiness import signatory_checks
 from portal.identity.people import passwords
 from portal.letters.seal import signer
 from portal.letters.seal.signer import Sealer
@@ -37,21 +40,36 @@ from portal.letters.verification.verifier import verify_bytes
 from portal.lib.pdf.text import font_files
 
 
-class _MemoryBytecodeCache(BytecodeCache):
-    def __init__(self) -> None:
-        self._code: dict[tuple[str, str], CodeType] = {}
+class _SharedBytecodeCache(FileSystemBytecodeCache):
+    """Keeps compiled templates in memory, and in a folder for the other workers."""
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__(str(folder))
+        self._code: dict[tuple[str, str], CodeType | None] = {}
 
     def load_bytecode(self, bucket: Bucket) -> None:
         bucket.code = self._code.get((bucket.key, bucket.checksum))
+        if bucket.code is None:
+            super().load_bytecode(bucket)
+            self._code[bucket.key, bucket.checksum] = bucket.code
 
     def dump_bytecode(self, bucket: Bucket) -> None:
         self._code[bucket.key, bucket.checksum] = bucket.code
+        with suppress(OSError):  # Some tests make writes fail.
+            super().dump_bytecode(bucket)
+
+
+@pytest.fixture(scope="session")
+def run_folder(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a temporary folder that all workers of this run share."""
+    folder = tmp_path_factory.getbasetemp()
+    return folder.parent if hasattr(pytestconfig, "workerinput") else folder
 
 
 @pytest.fixture(scope="session", autouse=True)
-def cached_templates() -> Iterator[None]:
+def cached_templates(run_folder: Path) -> Iterator[None]:
     """Compile each template once, rather than once for every application that a test creates."""
-    bytecode_cache, create_environment = _MemoryBytecodeCache(), Flask.create_jinja_environment
+    bytecode_cache, create_environment = _SharedBytecodeCache(run_folder), Flask.create_jinja_environment
 
     def create_with_cache(app: Flask) -> Environment:
         environment = create_environment(app)
@@ -88,6 +106,7 @@ def cached_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     All portals share a pool of four keys and four seals: generating one takes longer than most tests.
     """
     sealers: dict[tuple[bytes, str], Sealer] = {}
+    serialize, lock = pkcs12.serialize_key_and_certificates, threading.Lock()
     generate_key = rsa.generate_private_key
     keys = cycle(cache(lambda n: generate_key(65537, 3072)) for n in range(4))
 
@@ -101,10 +120,20 @@ def cached_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         # The cached one's folder may be gone.
         return replace(sealers[key], look=partial(signer._require_key_file, p12))
 
+    def serialize_and_remember(name, key, certificate, issuers, encryption) -> bytes:
+        """Spare a new installation the validation of its pooled key, which takes 0.2 s."""
+        data = serialize(name, key, certificate, issuers, encryption)
+        chain = [pkcs12.PKCS12Certificate(issuer, None) for issuer in issuers]
+        bundle = pkcs12.PKCS12KeyAndCertificates(key, pkcs12.PKCS12Certificate(certificate, name), chain)
+        sealers[data, encryption.password.decode()] = signer._build_sealer(bundle)
+        return data
+
     def copy_self_signed_seal(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
         if not (folder / "seal.p12").exists():
             cached_folder = seals / f"{next(pool_indexes)}-{sha256(passphrase.encode()).hexdigest()}"
-            signer.make_self_made_ca(cached_folder, name, passphrase=passphrase, at=at)
+            with lock, pytest.MonkeyPatch.context() as patch:
+                patch.setattr(pkcs12, "serialize_key_and_certificates", serialize_and_remember)
+                signer.make_self_made_ca(cached_folder, name, passphrase=passphrase, at=at)
             for file in cached_folder.iterdir():
                 shutil.copy(file, folder)
         return folder / "seal.p12"
@@ -116,6 +145,7 @@ def cached_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         load_key = cache(serialization.load_der_private_key)
         patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", load_key)
         patch.setattr("portal.letters.installation.load_sealer", load)
+        patch.setattr(pkcs12, "load_pkcs12", cache(pkcs12.load_pkcs12))
         patch.setattr(rsa, "generate_private_key", key_from_pool)
         yield
 
@@ -172,10 +202,14 @@ def lazy_static_files() -> Iterator[None]:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def cached_quantities() -> Iterator[None]:
-    """Search each paragraph for quantities once. Hundreds of tests check the same example letter."""
+def cached_text_analysis() -> Iterator[None]:
+    """Analyse each text once. Hundreds of tests check the same example letter."""
+    find_signatories = lru_cache(256)(signatory_checks.find_typed_signatories)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(readiness_context, "extract_quantities", cache(readiness_context.extract_quantities))
+        patch.setattr(
+            signatory_checks, "find_typed_signatories", lambda sections: [*find_signatories(tuple(sections))]
+        )
         yield
 
 
@@ -183,14 +217,6 @@ def cached_quantities() -> Iterator[None]:
 def pytest_sessionfinish() -> None:
     """Spare pytest its final garbage collections over everything that the run has cached."""
     gc.freeze()
-
-
-@pytest.hookimpl(trylast=True)
-def pytest_collection_finish() -> None:
-    """Exclude the objects created during collection from garbage collection, and collect less often."""
-    gc.collect()
-    gc.freeze()
-    gc.set_threshold(50_000, 20, 50)
 
 
 _PRODUCTION_HASHER: Final = passwords._hasher
@@ -213,9 +239,9 @@ def real_password_hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def cached_migrations(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def cached_migrations(run_folder: Path) -> Iterator[None]:
     """Migrate an empty SQLite database to the newest revision once, and copy the result afterwards."""
-    migrate, template = migrations._attempt_migration, tmp_path_factory.mktemp("migrated") / "rensho.db"
+    migrate, template = migrations._attempt_migration, run_folder / "migrated.db"
 
     def copy_database(source: str | Path, target: str | Path) -> None:
         with closing(sqlite3.connect(source)) as reader, closing(sqlite3.connect(target)) as writer:
@@ -228,7 +254,10 @@ def cached_migrations(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None
             copy_database(template, database.location)
         else:
             migrate(database, revision, down=down)
-            copy_database(database.location, template)
+            unfinished = run_folder / f"{new_id()}.db"
+            copy_database(database.location, unfinished)
+            with suppress(FileExistsError):  # Another worker was faster.
+                template.hardlink_to(unfinished)
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(migrations, "_attempt_migration", migrate_or_copy)

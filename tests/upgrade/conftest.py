@@ -17,9 +17,11 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import from_environment
+from tests.support.db_snapshots import restore_snapshot, save_snapshot
 from tests.upgrade.client import CODE_PATTERN, ApiClient, Browser, find_in_outbox
 
 BASELINES = sorted(path.parent for path in Path(__file__).parent.glob("baselines/*/manifest.json"))
+_MIGRATED_DATABASES: dict[Path, str] = {}
 
 
 @dataclass(frozen=True)
@@ -90,10 +92,17 @@ def open_app(baseline: Baseline, tmp_path: Path) -> Iterator[Callable[..., Flask
 
 @pytest.fixture
 def upgraded_app(baseline: Baseline, open_app: Callable[..., Flask], tmp_path: Path) -> Flask:
-    """The application on a private copy of the baseline's data folder, after ``portal init``."""
+    """The application on a private copy of the baseline's data folder, after ``portal init``.
+
+    Only the first test of each baseline migrates its database. The others get a copy of the result.
+    """
     shutil.copytree(baseline.snapshot / "data", tmp_path / "data")
     app = open_app()
+    if migrated := _MIGRATED_DATABASES.get(baseline.folder):
+        restore_snapshot(db.get_database(), migrated)
     run_command(app, "init")
+    if not migrated:
+        _MIGRATED_DATABASES[baseline.folder] = save_snapshot(db.get_database())
     return app
 
 

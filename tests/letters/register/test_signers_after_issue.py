@@ -1,6 +1,6 @@
 """What a signer without an account is told, and can still do, once the letter has been issued."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import lxml.html
 import pytest
@@ -27,14 +27,14 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.signoffs.rounds.test_progress import list_mail
-from tests.signoffs.scenario import CONSENTS
+from tests.signoffs.scenario import CONSENTS, start_of_minute
 
 REASON = "The dispute was settled."
 
 
 @pytest.fixture
 def issued(app, make_scenario):
-    return issue_letter(app, make_scenario(at=datetime.now(UTC)))
+    return issue_letter(app, make_scenario(at=start_of_minute()))
 
 
 def find_panel(html):
@@ -115,7 +115,7 @@ def test_issued_email_thanks_only_companies_that_signed(issued):
 
 @pytest.mark.integration
 def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app, make_scenario):
-    scenario, installation = make_scenario(at=datetime.now(UTC)), app.extensions["rensho-house"]
+    scenario, installation = make_scenario(at=start_of_minute()), app.extensions["rensho-house"]
     issue_letter(app, scenario, days=90)
     path = build_download_context(installation, dict(list_mail("letters/issued"))[EMAIL])["download_path"]
     arguments = {"token": path.removeprefix("/download/"), "house": installation}
@@ -175,7 +175,7 @@ def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issue
 
 @pytest.mark.integration
 def test_supplement_offers_the_naming_choice_made_for_the_letter(app, make_scenario):
-    scenario = make_scenario(at=datetime.now(UTC))
+    scenario = make_scenario(at=start_of_minute())
     open_vote(scenario)
     scenario.sign(2, consents={**CONSENTS, "naming": "unnamed", "listing": "withheld"})
     scenario.withdraw(2)

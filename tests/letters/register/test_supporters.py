@@ -2,7 +2,7 @@
 
 import json
 import re
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 
@@ -29,6 +29,7 @@ from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.requests.helpers import client_with, configure, open_vote, start_code_session
 from tests.signoffs.requests.test_access import get_signer_actor
 from tests.signoffs.rounds.test_progress import list_mail
+from tests.signoffs.scenario import start_of_minute
 
 NAMING = {"Tide Guild": Naming.public, "Quiet Guild": Naming.unnamed, "Gone Guild": Naming.public}
 
@@ -40,7 +41,7 @@ def withdraw(scenario, act):
 @pytest.fixture
 def signed(app, make_scenario):
     """An issued letter, and its supporters as actors. Gone Guild withdrew before the letter had a number."""
-    scenario = open_vote(make_scenario(at=datetime.now(UTC)))
+    scenario = open_vote(make_scenario(at=start_of_minute()))
     shown = scenario.shown(scenario.member_ids[0])
     answers = [
         supporters.SignOnAnswer(
@@ -126,7 +127,7 @@ def test_certificate_and_receipt_say_how_a_supporter_signed(signed):
 
 @pytest.mark.integration
 def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_scenario):
-    scenario, installation = make_scenario(at=datetime.now(UTC)), app.extensions["rensho-house"]
+    scenario, installation = make_scenario(at=start_of_minute()), app.extensions["rensho-house"]
     configure(assurance="standard")
     options = campaigns.LetterOptions(locations=True)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
@@ -143,7 +144,7 @@ def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_sc
 
 
 def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
-    scenario = open_vote(make_scenario(at=datetime.now(UTC)))
+    scenario = open_vote(make_scenario(at=start_of_minute()))
     configure(members_get_addressee_edition=True)
     (link,) = db.run(tokens.create_links, scenario.staff, [scenario.support("Tide Guild")[0].request_id])
     issued = issue_open_vote(app, scenario)
@@ -161,7 +162,7 @@ def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
 def test_queries_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, make_scenario, monkeypatch):
     monkeypatch.setattr(issuance, "render_letter_pdf", lambda projection, *_: repr(projection).encode())
     monkeypatch.setattr(issuance, "seal_pdf", lambda pdf, *_, **__: pdf)
-    issued = issue_open_vote(app, open_vote(make_scenario(at=datetime.now(UTC))))
+    issued = issue_open_vote(app, open_vote(make_scenario(at=start_of_minute())))
     scenario, installation = issued.scenario, app.extensions["rensho-house"]
 
     def count_statements(size):

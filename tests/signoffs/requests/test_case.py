@@ -1,6 +1,6 @@
 """A company has one signer in a case, whose links open all of its letters."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import lxml.html
 import pytest
@@ -28,13 +28,14 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
+from tests.signoffs.scenario import start_of_minute
 
 SUCCESSOR = "successor@company.example"
 
 
 @pytest.fixture
 def issued(app, make_scenario):
-    return issue_letter(app, make_scenario(at=datetime.now(UTC)))
+    return issue_letter(app, make_scenario(at=start_of_minute()))
 
 
 def open_supplement(issued):

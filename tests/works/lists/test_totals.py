@@ -9,7 +9,7 @@ from portal.works import stats
 from portal.works.fields.columns import TITLE_FIELDS
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.member_merge import move_member
-from tests.support.column_limits import drop_limit_triggers
+from tests.support.column_limits import drop_column_limits
 from tests.works.claims.test_derivation import count_sqlite_steps
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
@@ -91,7 +91,7 @@ def test_the_migration_stores_the_totals_of_existing_lists(scenario):
         "CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)",
         "INSERT INTO alembic_version VALUES ('0059')",
     )
-    drop_limit_triggers(db.get_database())
+    drop_column_limits(db.get_database())
     db.run_migrations(db.get_database(), "0058", down=True)
     db.run_migrations(db.get_database(), "0059")
     assert read_totals() == before

@@ -1,0 +1,37 @@
+"""A pytest plugin that shortens collection, which every worker repeats."""
+
+import gc
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+from _pytest.assertion import rewrite
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection(session: pytest.Session) -> None:
+    """Pause garbage collection, and divide the rewriting of assertions between the workers."""
+    gc.disable()
+    config = session.config
+    worker = getattr(config, "workerinput", None)
+    if worker and config.args_source is pytest.Config.ArgsSource.TESTPATHS:
+        paths = sorted(config.rootpath.glob("tests/**/test_*.py"))
+        for path in paths[int(worker["workerid"].removeprefix("gw")) :: worker["workercount"]]:
+            with suppress(OSError, SyntaxError, Warning):  # Pytest reports these when it imports the file.
+                _cache_rewritten_module(path, config)
+
+
+def _cache_rewritten_module(path: Path, config: pytest.Config) -> None:
+    cached = rewrite.get_cache_dir(path) / (path.stem + rewrite.PYC_TAIL)
+    if not cached.exists() and rewrite.try_makedirs(cached.parent):
+        source_hash, code = rewrite._rewrite_test(path, config)
+        rewrite._write_pyc(config.stash[rewrite.assertstate_key], code, source_hash, cached)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_finish() -> None:
+    """Exclude the objects created during collection from garbage collection, and collect less often."""
+    gc.collect()
+    gc.freeze()
+    gc.set_threshold(50_000, 20, 50)
+    gc.enable()
