@@ -80,7 +80,7 @@ def build_round_record(
         lists = get_latest_submissions_for(session, frozen.campaign_id, withheld).values()
         removed += [row[1] for row in load_submitted_titles(session, [latest.id for latest in lists])]
     if redacted := find_redacted_fields(session, full, works, absent, earlier, removed):
-        full["redacted"] = redacted
+        full.setdefault("redacted", {}).update(redacted)
     add_omissions(full, works, withheld)
     if reference is not None:
         reject_hidden_names(full, works)
@@ -92,7 +92,7 @@ def _add_withheld_earlier(
 ) -> dict[str, Mapping[str, str]]:
     """Return, by ID, the names that the case's sealed letters withhold, of companies that do not sign here.
 
-    They are stored in the record as ``withheld``, except in a supplement, whose text cannot change any more.
+    They are stored as ``redacted.withheld``, except in a supplement, whose text cannot change any more.
     """
     withheld: dict[str, Mapping[str, str]] = {}
     for issue_id in case_names.list_sealed_ids(session, letter.campaign_id):
@@ -106,7 +106,7 @@ def _add_withheld_earlier(
     for entry in list_all_named(full):
         withheld.pop(entry["member"], None)
     if withheld and "supplements" not in letter.frame:
-        full["withheld"] = withheld
+        full.setdefault("redacted", {})["withheld"] = withheld
     return withheld
 
 

@@ -37,8 +37,11 @@ from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.passages import list_party_names
 from portal.signoffs.rounds import coalition
 
-_PRIVATE_KEYS: Final = frozenset({"salt", "others", "counted", "redacted", "withheld"})
-"""The keys of a full record that are omitted from every projection."""
+_PRIVATE_KEYS: Final = frozenset({"salt", "others", "counted", "redacted"})
+"""The keys of a full record that are omitted from every projection.
+
+Add none: during an upgrade, an older worker would seal it into the public edition. Use ``redacted`` instead.
+"""
 
 
 def list_editions(record: Mapping[str, Any]) -> tuple[EditionKind, ...]:
@@ -122,7 +125,8 @@ def get_hidden_content(
     visible, hidden = _split_by_visibility(full, edition)
     for supporter in list_supporters(full):
         (visible if _is_named(supporter, edition) else hidden).append(supporter)
-    hidden += [{"member": member, "names": names} for member, names in full.get("withheld", {}).items()]
+    withheld = full.get("redacted", {}).get("withheld", {})
+    hidden += [{"member": member, "names": names} for member, names in withheld.items()]
     if hide_all:
         return HiddenContent([*visible, *hidden], works, (), (), list_party_names(full))
     listed = list_edition_works(full, edition, works)

@@ -17,7 +17,7 @@ from portal.letters import supplements
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance import snapshot
 from portal.letters.preflight.disclosure import check_disclosure
-from portal.letters.record.editions import project_record
+from portal.letters.record.editions import _PRIVATE_KEYS, project_record
 from portal.letters.record.omissions import add_omissions
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
@@ -171,6 +171,10 @@ def test_printed_title_that_names_a_hidden_company_is_omitted(campaign):
 
 
 @pytest.mark.integration
+def test_records_have_no_private_key_that_an_older_worker_would_publish():
+    assert {"salt", "others", "counted", "redacted"} == _PRIVATE_KEYS
+
+
 def test_follow_up_cannot_name_a_supporter_that_the_first_letter_withholds(campaign):
     configure(assurance="standard")
     campaign.vote()
