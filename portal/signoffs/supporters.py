@@ -209,7 +209,7 @@ def accept_answers(
         if not (answer.supporter_id and session.get(RollEntry, (round_id, member_id))):
             lines.append({"round_id": round_id, **serialize_roll_line(line), "location": answer.location})
         request = _build_request(act, view, member_id, answer)
-        request_id = (answer.supporter_id and _resume_request(session, request)) or request["id"]
+        request_id = (answer.supporter_id and _resume_request(session, act, request)) or request["id"]
         if request_id == request["id"]:
             requests.append(request)
         signer, signoff = _describe_answer(session, act, texts[answer.shown], line, answer, request_id)
@@ -222,12 +222,12 @@ def accept_answers(
     return accepted
 
 
-def _resume_request(session: Session, request: Mapping[str, Any]) -> str | None:
-    """Move the same person's request for this letter to the round of *request*, and return its id."""
+def _resume_request(session: Session, act: Actor, request: Mapping[str, Any]) -> str | None:
+    """Return the id of the same person's request for this letter, if any. Revoke anyone else's."""
     for old in dispatch.lock_current(session, request["letter_id"], [request["member_id"]]):
         if dispatch.is_same_person(old, SignatureRequest(**request)):
-            old.round_id = request["round_id"]
             return old.id
+        dispatch.revoke(session, act, old)
     return None
 
 

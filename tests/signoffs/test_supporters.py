@@ -1,5 +1,6 @@
 """Supporters sign like members, but never count as members."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -11,6 +12,7 @@ from portal.members import member_merge
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import supporters, tally
+from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.rounds import progress
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import links
@@ -161,3 +163,24 @@ def test_staff_record_a_supporters_withdrawal(app, scenario):
     confirm(scenario, entry, correcting.add_second_staff_user(scenario, entry.at))
     (supporter,) = db.read(supporters.list_all_supporters, scenario.staff, round_id=scenario.round.id)
     assert supporter.state == "withdrawn"
+
+
+@pytest.mark.parametrize("is_same_signer", [True, False])
+def test_supporter_that_withdrew_returns_to_a_later_round_with_one_signer(app, scenario, is_same_signer):
+    scenario.files = app.extensions["rensho-house"].files
+    scenario.open()
+    answer = make_answer("Ink Society", scenario.shown(scenario.member_ids[0]))
+    (first,) = db.run(supporters.accept_answers, scenario.staff, round_id=scenario.round.id, answers=[answer])
+    scenario.member_ids = [first.member_id]
+    entry = record_answer(scenario, 0, "withdraw")
+    confirm(scenario, entry, correcting.add_second_staff_user(scenario, entry.at))
+    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
+    scenario.open()
+    answer = replace(answer, supporter_id=first.member_id, name=answer.name if is_same_signer else "Kim Lee")
+    (second,) = db.run(
+        supporters.accept_answers, scenario.staff, round_id=scenario.round.id, answers=[answer]
+    )
+    current = select_current(scenario.round.letter_id, [first.member_id])
+    assert db.fetch(lambda session: [row.id for row in session.scalars(current)]) == [second.request_id]
+    assert (second.request_id == first.request_id) is is_same_signer
+    assert list_names(scenario) == ["Ink Society"]
