@@ -8,8 +8,9 @@ from datetime import datetime
 from email import policy
 from email.message import EmailMessage, MIMEPart
 from email.parser import BytesParser
-from functools import cached_property
+from functools import cached_property, lru_cache
 from html.parser import HTMLParser
+from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
@@ -81,9 +82,16 @@ class InboxMessage:
 
 def read_inbox_message(path: Path) -> InboxMessage:
     """Read the headers of the message in *path*."""
-    message = BytesParser(policy=policy.default).parsebytes(path.read_bytes(), headersonly=True)
-    sent_at = getattr(message["Date"], "datetime", None)
-    return InboxMessage(path.stem, str(message["To"]), str(message["Subject"]), sent_at, path)
+    with path.open("rb") as file:
+        headers = b"".join(takewhile(lambda line: line.strip(b"\r\n"), file))
+    return InboxMessage(path.stem, *_parse_headers(headers), path)
+
+
+@lru_cache(maxsize=1_024)
+def _parse_headers(headers: bytes) -> tuple[str, str, datetime | None]:
+    """Return the recipient, subject and date. Cached, because every view of the inbox lists them again."""
+    message = BytesParser(policy=policy.default).parsebytes(headers, headersonly=True)
+    return str(message["To"]), str(message["Subject"]), getattr(message["Date"], "datetime", None)
 
 
 def _read_file(part: MIMEPart) -> InboxFile:
