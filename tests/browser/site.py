@@ -120,7 +120,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
         _attest_log(app)
     environment = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
     try:
-        with running_portal(folder, demo=is_demo, port=port, **environment) as running:
+        with running_portal(folder, demo=is_demo, port=port, fast=True, **environment) as running:
             db.set_database(database)
             mailer.configure_mailer(mail)
             yield Site(

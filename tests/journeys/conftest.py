@@ -52,5 +52,5 @@ def portal_env() -> dict[str, str]:
 
 @pytest.fixture
 def empty_portal(tmp_path: Path, portal_env: dict[str, str]) -> Iterator[RunningPortal]:
-    with running_portal(tmp_path / "portal", **portal_env) as running:
+    with running_portal(tmp_path / "portal", fast=True, **portal_env) as running:
         yield running

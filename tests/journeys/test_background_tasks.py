@@ -22,7 +22,7 @@ SECONDS = 120.0
 @pytest.fixture(scope="module")
 def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningPortal]:
     """Yield the demo, with the works lists reset to draft."""
-    with running_portal(tmp_path_factory.mktemp("long") / "portal", demo=True) as running:
+    with running_portal(tmp_path_factory.mktemp("long") / "portal", demo=True, fast=True) as running:
         with sqlite3.connect(running.data / "rensho.db", timeout=20) as database:
             database.execute("UPDATE works_list SET state = 'draft'")
         yield running

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.browser
 
 @pytest.fixture(scope="module")
 def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningPortal]:
-    with running_portal(tmp_path_factory.mktemp("enhancements") / "portal", demo=True) as running:
+    with running_portal(tmp_path_factory.mktemp("enhancements") / "portal", demo=True, fast=True) as running:
         yield running
 
 

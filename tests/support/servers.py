@@ -44,13 +44,20 @@ def running_portal(
     seconds: float = PATIENCE,
     port: int | None = None,
     workers: int = 2,
+    fast: bool = False,
     **env: str,
 ) -> Iterator[RunningPortal]:
-    """Run ``rensho up`` on *port*, or on a free one, until the block ends."""
+    """Run ``rensho up`` on *port*, or on a free one, until the block ends.
+
+    *fast* is for tests of pages: it selects `tests.support.fast_server` with one web worker. It has no effect
+    in the soak or outside pytest.
+    """
     port = port or free_port()
     log = data.parent / f"{data.name}.log"
     settings = {"RENSHO_DATA": str(data), "PORT": str(port), "RENSHO_DEMO": "yes" if demo else "no", **env}
     command = [sys.executable, "-m", "portal", "up", "--workers", str(workers)]
+    if fast and (run_folder := os.environ.get("TEST_RUN_FOLDER")):
+        command = [sys.executable, "-m", "tests.support.fast_server", run_folder, "up", "--workers", "1"]
     with running_server(command, log, build_environment(**settings), seconds=seconds) as process:
         yield RunningPortal(f"http://localhost:{port}", data, log.read_text(), process.pid, settings)
 

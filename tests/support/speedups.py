@@ -1,6 +1,7 @@
 """A pytest plugin that caches or shortens expensive set-up, for every test in the process."""
 
 import gc
+import os
 import shutil
 import sqlite3
 import threading
@@ -17,7 +18,6 @@ from typing import Final
 
 import pytest
 import sqlalchemy as sa
-from argon2 import PasswordHasher
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import pkcs12
@@ -38,6 +38,8 @@ from portal.letters.seal import signer
 from portal.letters.seal.signer import Sealer
 from portal.letters.verification.verifier import verify_bytes
 from portal.lib.pdf.text import font_files
+from tests.support.fast_server import CHEAP_HASHER, MIGRATED_DATABASE
+from tests.support.tiers import SOAK
 
 
 class _SharedBytecodeCache(FileSystemBytecodeCache):
@@ -64,6 +66,15 @@ def run_folder(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFac
     """Return a temporary folder that all workers of this run share."""
     folder = tmp_path_factory.getbasetemp()
     return folder.parent if hasattr(pytestconfig, "workerinput") else folder
+
+
+@pytest.fixture(scope="session", autouse=True)
+def fast_servers(run_folder: Path) -> Iterator[None]:
+    """Let ``running_portal(fast=True)`` use this run's caches, except in the soak."""
+    is_measured = "COVERAGE_PROCESS_START" in os.environ  # A killed server would report no coverage.
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("TEST_RUN_FOLDER", "" if SOAK or is_measured else str(run_folder))
+        yield
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -225,7 +236,7 @@ _PRODUCTION_HASHER: Final = passwords._hasher
 @pytest.fixture(scope="session", autouse=True)
 def cheap_password_hashing() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(passwords, "_hasher", PasswordHasher(time_cost=1, memory_cost=8, parallelism=1))
+        patch.setattr(passwords, "_hasher", CHEAP_HASHER)
         yield
 
 
@@ -241,7 +252,7 @@ def real_password_hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 @pytest.fixture(scope="session", autouse=True)
 def cached_migrations(run_folder: Path) -> Iterator[None]:
     """Migrate an empty SQLite database to the newest revision once, and copy the result afterwards."""
-    migrate, template = migrations._attempt_migration, run_folder / "migrated.db"
+    migrate, template = migrations._attempt_migration, run_folder / MIGRATED_DATABASE
 
     def copy_database(source: str | Path, target: str | Path) -> None:
         with closing(sqlite3.connect(source)) as reader, closing(sqlite3.connect(target)) as writer:
