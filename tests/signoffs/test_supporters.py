@@ -176,7 +176,8 @@ def test_supporter_that_withdrew_returns_to_a_later_round_with_one_signer(app, s
     confirm(scenario, entry, correcting.add_second_staff_user(scenario, entry.at))
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
     scenario.open()
-    answer = replace(answer, supporter_id=first.member_id, name=answer.name if is_same_signer else "Kim Lee")
+    name, shown = answer.name if is_same_signer else "Kim Lee", scenario.shown(first.member_id)
+    answer = replace(answer, supporter_id=first.member_id, name=name, shown=shown)
     (second,) = db.run(
         supporters.accept_answers, scenario.staff, round_id=scenario.round.id, answers=[answer]
     )
