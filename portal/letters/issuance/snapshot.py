@@ -98,7 +98,7 @@ def _add_withheld_earlier(
     for issue_id in case_names.list_sealed_ids(session, letter.campaign_id):
         record = session.get_one(Issue, issue_id).record
         removed = case_names.list_removed_ids(session, letter.campaign_id)
-        withheld |= record.get("others", {})
+        withheld |= record["others"]
         for entry in list_all_named(record):
             withheld.pop(entry["member"], None)
             if entry["consent"] != records.Consent.public or entry["member"] in removed:
