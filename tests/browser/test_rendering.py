@@ -43,7 +43,7 @@ def demo_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         yield portal
 
 
-@pytest.mark.parametrize(("visitor", "pattern"), SAMPLE)
+@pytest.mark.parametrize(("visitor", "pattern"), SAMPLE if SOAK else SAMPLE[::3])
 def test_pages_have_no_layout_shift_on_slow_network(
     browser: Browser, demo_site: Site, visitor: str, pattern: str
 ) -> None:

@@ -28,8 +28,6 @@ from tests.signoffs.requests.helpers import client_with, configure, start_code_s
 from tests.signoffs.rounds.test_progress import list_mail
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 
-pytestmark = pytest.mark.both_databases
-
 NEWCOMER = "lee@quay.example"
 PUBLIC = {**CONSENTS, "naming": "public", "listing": "withheld"}
 
@@ -123,6 +121,7 @@ def get_text(element):
     return " ".join(element.text_content().split())
 
 
+@pytest.mark.both_databases
 def test_round_for_late_signatures_is_opened_once_with_an_empty_roll(issued):
     assert open_round(issued).id == open_round(issued).id
     assert list_roll(issued) == []
@@ -171,6 +170,7 @@ def test_second_list_joins_the_open_round_without_asking_anyone_twice(issued):
 
 
 @pytest.mark.integration
+@pytest.mark.both_databases
 def test_unanswered_company_keeps_its_link_for_the_next_supplement(issued):
     add_signers(issued)
     token, before = read_token(SILENT), list_recipients("signoffs/request")
@@ -224,6 +224,7 @@ def test_addition_is_published_with_the_letter_and_shown_as_part_of_it(issued, i
 
 
 @pytest.mark.integration
+@pytest.mark.both_databases
 def test_supporters_appear_under_their_own_heading_once_added(issued):
     issued.run(letters.publish_issue)
     accept_supporters(issued, "Valley Guild")

@@ -1,6 +1,7 @@
 """The wheel, built from the sdist, works in a clean virtual environment without extras."""
 
 import re
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -14,6 +15,7 @@ from portal.config import ROOT
 from tests.cli.runner import build_environment
 from tests.rehearsal.files import EDITIONS, write_inputs
 from tests.support.servers import free_port, running_server
+from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(900)]  # pip downloads the dependencies.
 
@@ -32,9 +34,13 @@ def rensho(dist, tmp_path_factory) -> Path:
     pins = re.findall(r"^[\w.-]+==\S+", (ROOT / "requirements.txt").read_text("utf-8"), re.MULTILINE)
     constraints = dist / "constraints.txt"
     constraints.write_text("\n".join(pins))
-    subprocess.run([sys.executable, "-m", "venv", folder], check=True)
-    install = ["install", "--quiet", "--no-compile", "--constraint", constraints, *dist.glob("*.whl")]
-    subprocess.run([folder / "bin/python", "-m", "pip", *install], check=True)
+    if shutil.which("uv") and not SOAK:  # Its cache has the packages already.
+        subprocess.run([sys.executable, "-m", "venv", "--without-pip", folder], check=True)
+        install = ["uv", "pip", "install", "--python", folder / "bin/python"]
+    else:
+        subprocess.run([sys.executable, "-m", "venv", folder], check=True)
+        install = [folder / "bin/python", "-m", "pip", "install", "--no-compile"]
+    subprocess.run([*install, "--quiet", "--constraint", constraints, *dist.glob("*.whl")], check=True)
     return folder / "bin/rensho"
 
 
@@ -45,6 +51,7 @@ def home(tmp_path, monkeypatch) -> Path:
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.delenv("XDG_DATA_HOME", raising=False)
     monkeypatch.delenv("PYTHONPATH", raising=False)
+    monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
     return tmp_path
 
 

@@ -180,6 +180,11 @@ SIGNATURE_REQUEST_LIMITS = {"code-email", "code-guess", "delegation", "link-emai
 @pytest.mark.integration
 @pytest.mark.asvs("6.3.1")
 @pytest.mark.parametrize("name", [name for name in LIMITS if name not in SIGNATURE_REQUEST_LIMITS])
+@pytest.mark.parametrize(
+    "database",
+    ["sqlite", pytest.param("postgres", marks=[pytest.mark.postgres, pytest.mark.soak])],
+    indirect=True,
+)
 def test_exhausted_limit_in_one_subnet_does_not_block_another(database, name):
     """Even a thousand failed sign-ins from one network cause no delay for a user on another."""
     parts = {"account": "aya@mizuki.example"}

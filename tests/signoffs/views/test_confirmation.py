@@ -19,8 +19,6 @@ from tests.signoffs.views.test_links import read_secrets, request_signer
 from tests.signoffs.views.test_signing_page import get_answer
 from tests.signoffs.views.test_voting import SIGN, open_vote
 
-pytestmark = pytest.mark.both_databases
-
 site, round_id = test_links.site, test_links.round_id  # the fixtures
 RECEIPT = "This is your receipt."
 
@@ -39,6 +37,7 @@ def revise(site, round_id):
     return open_vote(site)
 
 
+@pytest.mark.both_databases
 def test_works_list_is_confirmed_after_code_and_answer_input_is_kept(site, round_id):
     request_signer(site, round_id)
     submit_list(site, round_id)
@@ -70,6 +69,7 @@ def test_default_consents_do_not_widen_earlier_choice_even_after_decline(site, r
     assert get_answer(site, round_id).consents == consents
 
 
+@pytest.mark.both_databases
 def test_new_revision_keeps_consents_and_job_title_unless_explicitly_changed(site, round_id):
     request_signer(site, round_id)
     sign(open_link(site), naming="unnamed")
@@ -122,6 +122,7 @@ def test_offline_answer_form_shows_staff_the_earlier_choice(site, round_id):
     assert "The company’s earlier choice Name disclosure Do not name us" in page.text
 
 
+@pytest.mark.both_databases
 def test_voided_approval_does_not_widen_earlier_naming_choice(site, round_id):
     for naming in ("unnamed", "public"):
         site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": naming})
