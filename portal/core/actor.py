@@ -67,6 +67,8 @@ class RequestGrant:
     letter_id: str = ""
     for_works: bool = False
     for_supporter: bool = False
+    bypassed_letter_id: str | None = None
+    """The letter that the link was sent for, if a different, open one is shown."""
 
 
 def step_up_binding(*parts: str | None) -> str:

@@ -56,8 +56,8 @@ from portal.signoffs.rounds.queries import get_member_round_ids, list_letter_rou
 def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: bool = False) -> IssueView:
     """Publish the public edition, and email staff and everyone who was asked to sign.
 
-    *confirmed* is required if publishing contradicts the letter's publication choice. Raise `Conflict` if the
-    letter is under embargo or cannot be published.
+    *confirmed* is required if publishing contradicts the letter's publication choice or releases a removed
+    name. Raise `Conflict` if the letter is under embargo or cannot be published.
     """
     require_permission(act, Permission.letter_publish)
     require_predecessors_published(session, db.lock_row(session, Issue, issue_id))
@@ -74,7 +74,7 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> None:
     """Publish the late signatures of a published letter, in order. Internal to this package.
 
     Nobody is emailed, because the signers have had the sealed supplement. One that had a quorum or has an
-    embargo is published separately, and holds back those after it.
+    embargo or a removed name is published separately, and holds back those after it.
     """
     if original.state is not IssueState.published:
         return
@@ -82,6 +82,7 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> None:
         if row.state is IssueState.sealed:
             if (
                 get_embargo_end(session, row.id)
+                or queries.get_name_removals(queries.list_notices(session, row.id), "public")
                 or not signoffs.get_round_unchecked(session, row.round_id).collects_late_signatures
             ):
                 return
@@ -411,11 +412,13 @@ def preview_public_letter(session: Session, act: Actor, *, issue_id: str) -> Pub
     return replace(page, embargo=get_embargo_end(session, issue_id))
 
 
-def get_addenda(session: Session, act: Actor, *, issue_id: str, name: str) -> LetterAddenda:
+def get_addenda(
+    session: Session, act: Actor, *, issue_id: str, name: str, internal: bool = False
+) -> LetterAddenda:
     """Return an edition's addenda, for staff. Raise `NotFound` until the letter is sealed."""
     require_permission(act, Permission.record_read)
     get_edition(session, act, issue_id=issue_id, name="public")
-    return queries.build_addenda(session, session.get_one(Issue, issue_id), name)
+    return queries.build_addenda(session, session.get_one(Issue, issue_id), name, internal=internal)
 
 
 def _build_public_page(session: Session, row: Issue, projection: Mapping[str, Any]) -> PublicLetterPage:

@@ -90,6 +90,7 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "signoffs/number_cancelled": msg("Letter cancelled after it was numbered"),
     "signoffs/quorum_lost": msg("Quorum no longer met"),
     "letters/issued": msg("Letter issued"),
+    "letters/name_removed": msg("Name removed before publication"),
     "letters/published": msg("Letter published"),
     "letters/withdrawn": msg("Letter withdrawn"),
     "identity/reset": msg("Password reset"),

@@ -50,7 +50,7 @@ def detect_addressee(imported: ImportedLetter, given: Mapping[str, Any] | None =
     # A Japanese address ends with the name and its honorific.
     for number, line in enumerate(lines):
         if add_honorific(line, "ja", PERSON_HONORIFIC) == line:
-            return build_addressee(line, lines[:number], lines[number + 1 :], imported.copies)
+            return _build_japanese_addressee(lines[:number], line, lines[number + 1 :], imported.copies)
     # Several blocks of several lines are several addresses. Otherwise each line may be a paragraph.
     blocks = [block.text.split("\n") for block in imported.assignments if block.part is Part.recipient]
     other_blocks = blocks[1:] if all(len(block) > 1 for block in blocks) else []
@@ -61,6 +61,21 @@ def detect_addressee(imported: ImportedLetter, given: Mapping[str, Any] | None =
     return build_addressee(
         name, address, [", ".join(block) for block in other_blocks], imported.copies, *lines[:start]
     )
+
+
+def _build_japanese_addressee(
+    above: Sequence[str], last: str, recipients: Sequence[str], cc: Sequence[str]
+) -> dict[str, Any]:
+    """Name the organization in the two lines *above* a person, or else use the *last* line as the name."""
+    if not ORGANIZATION.search(last):
+        for number, line in list(enumerate(above))[-2:]:
+            if (
+                ORGANIZATION.search(line)
+                and not JOB_TITLE.search(line)
+                and not any(map(CONTACT.search, above[number:]))
+            ):
+                return build_addressee(line, above[:number], recipients, cc, last, *above[number + 1 :])
+    return build_addressee(last, above, recipients, cc)
 
 
 def _find_organization(lines: Sequence[str]) -> int:

@@ -283,3 +283,16 @@ def test_visitor_is_told_that_letter_is_issued_and_can_still_ask_to_sign(app, is
     assert "has already been issued" in visitor.response.text
     visitor.ask()
     assert "Your request has been sent" in visitor.confirm()
+
+
+@pytest.mark.integration
+def test_supplement_with_a_removed_name_is_not_published_with_its_letter(issued):
+    scenario = issued.scenario
+    add_signers(issued)
+    scenario.sign(2, consents=PUBLIC)
+    supplement = countersign_and_add(issued)
+    db.run(supplements.withdraw_name, scenario.signatories[scenario.member_ids[2]], issue_id=supplement.id)
+    issued.run(letters.publish_issue)
+    assert db.read(letters.get_issue, scenario.staff, supplement.id).published_at is None
+    status = client_of(issued.app, scenario.staff).get(f"/rounds/{supplement.round_id}")
+    assert "Publish anyway" in status.text

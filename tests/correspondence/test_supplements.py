@@ -5,11 +5,13 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, ValidationError
+from portal.dashboard import member_merge
 from portal.dashboard.progress import get_current_letter
 from portal.drafting import corrections, working_copy
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
+from portal.letters.register import queries
 from portal.letters.verification import service as verification
 from portal.signoffs import service as signoffs
 from tests.application.rows import insert
@@ -205,3 +207,15 @@ def test_joint_issuer_keeps_its_public_name_and_is_not_required_in_a_supplement(
     assert "joint issuer" in caught.value.sentence.render("en")
     assert issued.issue_supplement(3).sealed_at is not None
     assert "issuers" not in scenario.round.frame
+
+
+def test_merge_with_a_confidential_signer_changes_nothing_public(issued):
+    staff, member_ids, before = issued.scenario.staff, issued.scenario.member_ids, issued.get_addenda()
+    ids = {"twin_id": member_ids[1], "kept_id": member_ids[0]}
+    shown = db.read(member_merge.preview_member_merge, staff, **ids).digest
+    db.run(member_merge.merge_members, staff, shown=shown, **ids)
+    assert issued.get_addenda() == before
+    assert (
+        db.fetch(queries.describe_supplemented_letter, {"reference": issued.letter.reference})["before"] == 3
+    )
+    assert db.fetch(queries.count_signatories, issued.letter.id) == issued.get_addenda("addressee").total == 2

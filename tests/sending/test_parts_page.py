@@ -188,6 +188,7 @@ def test_imported_images_are_stored_with_the_draft(app, office):
         ("Canal Authority\n7 Lock Street\n\nRiver Board\n2 Weir Road", "Canal Authority", ["7 Lock Street"], ["River Board, 2 Weir Road"]),
         ("Ms Ann Reed\nCommittee Chair\n7 Board Street", "Ms Ann Reed", ["Committee Chair", "7 Board Street"], []),
         ("Ms Ann Reed\nCanal Board\n\nMr Tom Weir\nRiver Board", "Ms Ann Reed", ["Canal Board"], ["Mr Tom Weir, River Board"]),
+        ("見本運河株式会社\n代表取締役 見本 太郎 様", "見本運河株式会社", [], []),
         ("運河庁長官\n見本 太郎 殿\n河川庁 御中", "見本 太郎 殿", ["運河庁長官"], ["河川庁 御中"]),
     ],
 )  # fmt: skip

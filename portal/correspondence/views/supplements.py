@@ -22,7 +22,7 @@ from portal.web.responses import flash_and_redirect
 @bp.app_template_global()
 def get_staff_addenda(issue_id: str) -> LetterAddenda:
     """Return a sealed letter's addenda, including unpublished ones, for staff."""
-    return db.read(letters.get_addenda, current_actor(), issue_id=issue_id, name="addressee")
+    return db.read(letters.get_addenda, current_actor(), issue_id=issue_id, name="addressee", internal=True)
 
 
 @route(bp, "/issues/<issue_id>/supplements", Permission.letter_withdraw, methods=("GET", "POST"))

@@ -19,6 +19,7 @@ from portal.letters.preflight.findings import Finding
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.supporters import list_all_named, replace_entries
+from portal.letters.register.queries import get_name_removals, list_notices
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.rounds.queries import get_round_row
 
@@ -101,6 +102,17 @@ def check_publication(
 
 def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | None:
     """Return why publishing a sealed letter needs a confirmation, or None. The caller checks access."""
+    conflict = _find_choice_conflict(session, issue_id)
+    if not get_name_removals(list_notices(session, issue_id), "public"):
+        return conflict
+    return msg(
+        "A signatory has removed its name from the public page, but publishing releases the sealed PDF, "
+        "which still has its name and any works listed. %(other)s",
+        other=conflict or "",
+    )
+
+
+def _find_choice_conflict(session: Session, issue_id: str) -> LazyMessage | None:
     edition = session.get(Edition, (issue_id, records.EditionKind.public.value))
     if edition is None:
         return None
@@ -117,6 +129,6 @@ def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | N
 
 
 def require_publication_confirmed(session: Session, issue_id: str, *, confirmed: bool) -> None:
-    """Raise `Conflict` if publishing contradicts the publication choice and the user has not confirmed it."""
+    """Raise `Conflict` if there is a publication warning that the user has not confirmed."""
     if not confirmed and (warning := find_publication_warning(session, issue_id)) is not None:
         raise Conflict(msg("%(warning)s Tick the box to publish anyway.", warning=warning))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
@@ -22,6 +22,7 @@ from portal.letters.models import (
     Notice,
     NoticeKind,
 )
+from portal.letters.record.schema import VISIBLE_CONSENTS, Consent, EditionKind
 from portal.letters.record.supporters import count_supporters, list_all_named, list_supporters
 from portal.letters.register import case_names
 from portal.letters.register.addenda import (
@@ -39,15 +40,21 @@ _HIDDEN_TEXT: Final = {"en": "(Text not shown in this edition)", "ja": "（こ�
 
 def count_signatories(session: Session, issue_id: str) -> int:
     """Return a sealed letter's current number of members and supporters, with those of its supplements."""
-    addenda = build_addenda(session, session.get_one(Issue, issue_id), "addressee")
+    addenda = build_addenda(session, session.get_one(Issue, issue_id), "addressee", internal=True)
     return addenda.total + addenda.supporter_total
 
 
-def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
+def build_addenda(session: Session, row: Issue, edition: str, *, internal: bool = False) -> LetterAddenda:
     """Build the addenda that the holder of this edition of a sealed letter may see.
 
     For a statement, ``addressee`` gives the association's own view: its one edition with every supplement.
+    *internal* is for totals that only staff see: it also counts merged members once if they are not named.
     """
+    visible = set(Consent) if internal else VISIBLE_CONSENTS[EditionKind(edition)]
+    return _deduct_duplicates(session, row, _build_addenda(session, row, edition), visible)
+
+
+def _build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
     edition_row = session.get(Edition, (row.id, edition)) or session.get_one(Edition, (row.id, "public"))
     projection = edition_row.projection
     withdrawn = {
@@ -64,7 +71,7 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
     withdrawn_supporters = (
         sum(entry["member"] in withdrawn for entry in list_supporters(row.record)) if withdrawn else 0
     )
-    addenda = LetterAddenda(
+    return LetterAddenda(
         signed=projection["signatories"]["total"],
         gone=len(withdrawn) - withdrawn_supporters,
         names=names[:named_members],
@@ -90,18 +97,27 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
         first=RelatedLetter(original.reference, original.state in IN_FORCE_STATES) if original else None,
         stands=row.state in IN_FORCE_STATES and (original is None or original.state in IN_FORCE_STATES),
     )
-    return addenda if original else replace(addenda, duplicates=_count_duplicates(session, row, addenda))
 
 
-def _count_duplicates(session: Session, row: Issue, addenda: LetterAddenda) -> int:
-    if not (merged := map_merged_ids(session)):
-        return 0
+def _deduct_duplicates(
+    session: Session, row: Issue, addenda: LetterAddenda, visible: Collection[Consent]
+) -> LetterAddenda:
+    """Count merged members once, among those whose naming is in *visible*.
+
+    Deducting any other signature would reveal it to a reader who knows of the merger (invariant 6).
+    """
+    if addenda.first or not (merged := map_merged_ids(session)):
+        return addenda
     companies: list[str] = []
     for issue in (row, *(get_issue_by_reference(session, key) for key in addenda.active_supplements)):
-        signed = {entry["member"] for entry in issue.record["signatories"]["named"]}
+        signed = {
+            entry["member"]
+            for entry in issue.record["signatories"]["named"]
+            if Consent(entry["consent"]) in visible
+        }
         signed -= {signoff.member_id for signoff in tally.list_late_withdrawals(session, issue.round_id)}
         companies += (merged.get(key, key) for key in signed)
-    return len(companies) - len(set(companies))
+    return replace(addenda, duplicates=len(companies) - len(set(companies)))
 
 
 def get_issue_by_reference(session: Session, reference: str) -> Issue:
@@ -173,7 +189,9 @@ def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> 
     *first* describes the original letter, as in the round's frame. Raise `Conflict` if that letter is no
     longer in force.
     """
-    addenda = build_addenda(session, get_issue_by_reference(session, first["reference"]), "addressee")
+    row = get_issue_by_reference(session, first["reference"])
+    # The public edition prints these totals too.
+    addenda = _deduct_duplicates(session, row, _build_addenda(session, row, "addressee"), {Consent.public})
     if not addenda.stands:
         raise Conflict(msg("%(reference)s is no longer in effect.", reference=first["reference"]))
     letters = (addenda, *addenda.active_supplements.values())

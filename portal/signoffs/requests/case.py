@@ -50,8 +50,8 @@ def choose_stage(
 ) -> Stage:
     """Return the stage of *letter_id* if the request opens it, and otherwise the one that its links lead to.
 
-    That is its own letter while that is open, else the newest open one at the same assurance level, else its
-    own again. A colleague who provides the works list has only the one letter.
+    That is its own letter while that is open, else its open supplement or the newest open letter at the same
+    assurance level, else its own again. A colleague who provides the works list has only the one letter.
     """
     own = get_request_stage(session, row)
     if row.for_works or (own.is_open(at) and letter_id in {None, own.letter_id}):
@@ -63,8 +63,29 @@ def choose_stage(
     if own.for_supporter and own.round:  # It may have missed the letter and signed a supplement.
         digest = own.round.revision_digest
         own = next(new for new in stages.values() if new.round and new.round.revision_digest == digest)
-    candidates = (stage for stage in (own, *stages.values()) if stage.assurance is own.assurance)
+    others = sorted(stages.values(), key=lambda stage: not _is_supplement_of(stage, own))
+    candidates = (stage for stage in (own, *others) if stage.assurance is own.assurance)
     return next((stage for stage in candidates if stage.is_open(at)), own)
+
+
+def _is_supplement_of(stage: Stage, own: Stage) -> bool:
+    """Return True if *stage* collects late signatures for the text of *own*, which may be a supplement."""
+    return bool(
+        stage.round
+        and own.round
+        and "supplements" in stage.round.frame
+        and stage.round.revision_digest == own.round.revision_digest
+    )
+
+
+def find_bypassed_letter_id(
+    session: Session, at: datetime, row: SignatureRequest, stage: Stage
+) -> str | None:
+    """Return the request's own letter if *stage* is open and is neither that letter nor its supplement."""
+    letter_id = get_letter_id(session, row)
+    if letter_id == stage.letter_id or not stage.is_open(at):
+        return None
+    return None if _is_supplement_of(stage, get_request_stage(session, row)) else letter_id
 
 
 def get_letter_request(session: Session, row: SignatureRequest, letter_id: str) -> SignatureRequest:

@@ -60,6 +60,8 @@ class LinkView:
     needs_invitation: bool = False
     for_supporter: bool = False
     campaign_id: str = ""
+    bypassed_letter_id: str | None = None
+    """The letter that the link was sent for, if a different, open one is shown."""
 
     @property
     def round_id(self) -> str | None:

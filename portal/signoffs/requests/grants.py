@@ -60,7 +60,13 @@ def find_granted_role(
     if stage.assurance is Assurance.strict or not _is_strong_enough(session, row, user, stage):
         return None
     grant = RequestGrant(
-        row.id, stage.round_id, stage.campaign_id, stage.letter_id, row.for_works, stage.for_supporter
+        row.id,
+        stage.round_id,
+        stage.campaign_id,
+        stage.letter_id,
+        row.for_works,
+        stage.for_supporter,
+        bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, row, stage),
     )
     asked = case.get_letter_request(session, row, stage.letter_id)
     title = asked.title if asked.declared_at else ""

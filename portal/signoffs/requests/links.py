@@ -192,6 +192,7 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
         subject=stage.subject,
         comments_due=row.comments_due,
         for_supporter=stage.for_supporter,
+        bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, linked, stage),
         needs_invitation=must_sign_in and not can_enrol and not signers.has_account(session, row.email),
     )
 

@@ -61,7 +61,7 @@ class ConfirmCorrectionForm(StepUpForm):
 
     correction = HiddenField()
     shown = HiddenField()
-    accepted = SelectMultipleField(validate_choice=False)
+    accepted = SelectMultipleField(_l("Changes"), validate_choice=False)
     extend = BooleanField()
 
     @property
@@ -75,7 +75,7 @@ class _EditForm(ProposeCorrectionForm, StepUpForm):
 
     permission = Permission.correction_confirm
 
-    accepted = SelectMultipleField(validate_choice=False)
+    accepted = SelectMultipleField(_l("Changes"), validate_choice=False)
     extend = BooleanField()
 
 

@@ -59,6 +59,22 @@ def test_follow_up_knows_removed_name_and_choices_made_on_letter_and_supplement(
     assert last[1]["listing"] == "withheld"
 
 
+def test_name_removed_before_publication_waits_for_staff(issued):
+    scenario = issued.scenario
+    until = scenario.staff.at + timedelta(days=1)
+    issued.run(embargo.set_embargo, until=until)
+    db.run(supplements.withdraw_name, scenario.signatories[scenario.member_ids[0]], issue_id=issued.issue.id)
+    ((_, context),) = list_mail("letters/name_removed")
+    subject, body = render_email("letters/name_removed", "en", context, get_mailer())
+    assert "Scheduled publication cancelled" in subject
+    assert "Company 0, Inc. has removed its name" in body
+    embargo.run_publish_job(system_actor(until), {"issue_id": issued.issue.id})
+    with pytest.raises(Conflict) as caught:
+        issued.run(letters.publish_issue)
+    assert "has removed its name" in caught.value.sentence.render("en")
+    assert issued.run(letters.publish_issue, confirmed=True).published_at
+
+
 def test_link_without_code_shows_only_what_is_public(issued):
     signed, silent = (find_panel(issued.open_link(token)) for token in (issued.token, issued.silent_token))
     assert issued.issue.reference in signed.text_content()
@@ -183,3 +199,10 @@ def test_supplement_offers_the_naming_choice_made_for_the_letter(app, make_scena
     token = issued.send_supplement()
     page = lxml.html.fromstring(issued.open_link(token, client_with(app, start_code_session(token))))
     assert page.xpath("//input[@name='naming'][@checked]/@value") == ["unnamed"]
+
+
+def test_issued_page_does_not_invite_a_company_without_works_to_sign(issued):
+    client = client_with(issued.app, start_code_session(issued.silent_token))
+    page = issued.open_link(issued.silent_token, client)
+    assert "You have not submitted a works list." in page
+    assert "You can still sign" not in page

@@ -173,6 +173,30 @@ def test_follow_up_keeps_signers_and_the_way_to_the_first_letter(issued):
     assert [signer.email for signer in db.read(sending.list_signers, staff, letter_id=third.id)] == [SILENT]
 
 
+def test_link_prefers_its_supplement_and_announces_a_follow_up(issued):
+    scenario, original = issued.scenario, issued.issue.letter_id
+    staff, text = scenario.staff, db.fetch(drafting.load_revision, scenario.round.revision_id).document
+    ask_late(issued)
+    letter = db.run(follow_ups.create_follow_up_letter, staff, letter_id=original, text=text)
+    signers = db.read(sending.list_signers, staff, letter_id=letter.id)
+    terms = {"rule": "1", "deadline": staff.at + timedelta(days=3)}
+    view = db.run(sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **terms)
+    assert (find_round(issued.silent_token), find_round(issued.token)) == (scenario.round.id, view.id)
+    assert "a different letter" not in issued.open_link(issued.silent_token)
+
+    client = client_with(issued.app, start_code_session(issued.token))
+    assert "a different letter" in issued.open_link(issued.token, client)
+    withdrawal = client.get(f"/rounds/{issued.issue.round_id}/withdraw").text
+    assert issued.issue.reference in withdrawal
+    assert "a different letter" not in withdrawal
+
+    visitor = issued.app.test_client()
+    page = lxml.html.fromstring(issued.open_link(issued.token, visitor))
+    (form,) = page.xpath("//form[contains(., 'Go to the letter in your email')]")
+    code_page = lxml.html.fromstring(visitor.post(form.action, data=dict(form.form_values())).text)
+    assert code_page.xpath("//form[.//@name='email_code']//input[@name='letter']/@value") == [original]
+
+
 def withdraw(client, issued):
     path = f"/rounds/{issued.issue.round_id}/withdraw"
     assert path in client.get(f"/drafts/{issued.issue.letter_id}/current", follow_redirects=True).text
