@@ -29,6 +29,7 @@ from portal.sending.matching import get_name_keys
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.requests import overview
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
@@ -85,7 +86,8 @@ def load_rows(
     late_rounds = _get_late_rounds(session, status)
     latest: dict[str, signoffs.SignoffView] = {}
     for view in filter(None, (round_, *list_late_rounds(session, status))):
-        latest |= tally.get_latest_answers(session, view.id)
+        given = tally.get_latest_answers(session, view.id)
+        latest |= narrow_signatures(session, view, {key: given[key] for key in ids if key in given})
     answers = {line.member_id: latest[line.member_id] for line in page.rows if line.answered_at}
     added_at = overview.get_late_additions(session, round_.id) if round_ else {}
     campaign = status.campaign

@@ -137,7 +137,8 @@ class SignoffView:
     @property
     def printed_entry(self) -> Mapping[str, Any]:
         """The ``signer`` or ``logo`` that was displayed for printing (`portal.signoffs.answers.entry`)."""
-        return self.act.get("printed") or {}
+        is_unnamed = self.consents is not None and self.consents.naming is Naming.unnamed
+        return {} if is_unnamed else self.act.get("printed") or {}
 
     @property
     def is_after_numbering(self) -> bool:

@@ -22,6 +22,7 @@ from portal.signoffs import tally as signoff_tally
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers import history as answer_history
 from portal.signoffs.answers import merged_entries
+from portal.signoffs.answers.narrowing import get_narrowed_answers
 from portal.signoffs.answers.preparation import (
     PreparedAnswerView,
     get_latest_prepared_answer,
@@ -257,7 +258,7 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
     names: list[Mapping[str, str]] = []
     at = view.displayed_at(act.at)
     if view.visibility is Visibility.names:
-        signoffs = signoff_tally.current_signoffs(session, round_id, at)
+        signoffs = get_narrowed_answers(session, view, at)
         public_ids = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
         names = [line.names for line in get_roll(session, round_id) if line.member_id in public_ids]
     return MemberBallot(

@@ -31,7 +31,7 @@ from portal.members.registry.supporters import create_supporters
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers.entry import describe_printed
-from portal.signoffs.answers.narrowing import narrow_supporters
+from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.answers.service import NewSignoff, build_signoff_row, record_signoff, store_signoffs
 from portal.signoffs.consents import Consents, Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
@@ -112,7 +112,7 @@ def list_supporters(session: Session, act: Actor, *, round_id: str) -> tuple[Sup
     """Return the supporters whose signature counts for the round's text, ordered by id. Staff only."""
     require_permission(act, Permission.board_read)
     lines = {line.member_id: line for line in get_roll(session, round_id, supporters=True)}
-    signoffs = narrow_supporters(session, tally.list_supporter_signoffs(session, round_id, act.at))
+    signoffs = _narrow(session, round_id, tally.list_supporter_signoffs(session, round_id, act.at))
     return tuple(
         Supporter(lines[signoff.member_id], signoff, printed)
         for signoff, printed in zip(signoffs, entries.restrict_entries(session, signoffs), strict=True)
@@ -141,12 +141,22 @@ def list_all_supporters(session: Session, act: Actor, *, round_id: str) -> list[
     signoffs = tally.to_signoff_views(session, (answer for _, answer in latest.values()))
     uncounted = {old.member_id: old for old in signoffs if old.round_id == round_id and old.id not in signed}
     validities = tally.get_answer_validities(session, round_id, uncounted, act.at)
+    absent = {
+        old.id: old for old in _narrow(session, round_id, [old for old in signoffs if old.id not in signed])
+    }
     return [
         signed.get(signoff.id)
-        or _describe_absence(row, to_roll_line(line), signoff, validities.get(line.member_id))
+        or _describe_absence(row, to_roll_line(line), absent[signoff.id], validities.get(line.member_id))
         for (line, _), signoff in zip(latest.values(), signoffs, strict=True)
         if not signoff.voided
     ]
+
+
+def _narrow(session: Session, round_id: str, signoffs: Sequence[SignoffView]) -> list[SignoffView]:
+    if not signoffs:
+        return []
+    view = build_round_view(session, get_round_row(session, round_id))
+    return list(narrow_signatures(session, view, {old.member_id: old for old in signoffs}).values())
 
 
 def _describe_absence(

@@ -15,7 +15,7 @@ FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
 STATEMENT_LIMITS = {
     "staff home": 39,
-    "status": 39,
+    "status": 42,
     "member home": 19,
     "works": 16,
     "signing page by link": 17,

@@ -20,6 +20,7 @@ from portal.correspondence.escalation import documents, press
 from portal.dashboard import exports
 from portal.dashboard.signers import list_signers
 from portal.letters import service as letters
+from portal.letters.issuance.service import preview_issue
 from portal.letters.preflight.service import check_round
 from portal.members import service as members
 from portal.members.registry.logos import describe_image
@@ -426,6 +427,32 @@ def test_staff_and_visitor_are_told_that_a_narrower_choice_applies(app, desk):
     assert note in desk.status(app)
     desk.accept(ids)
     assert note in " ".join(desk.read_email(app, "pat@nova.example").text.split())
+
+
+@pytest.mark.integration
+def test_later_request_narrows_a_members_signature(app, desk):
+    jane = {"email": "jane@acme.example", "email_key": "jane@acme.example"}
+    desk.answer_for_acme(*desk.ask("Acme", **jane))
+    db.run(signoffs.close_round, desk.staff, round_id=desk.round.id)
+    with db.transaction() as session:
+        session.execute(sa.text("DELETE FROM message"))
+    desk.run(review.reject_requests, request_ids=desk.ask("Acme", naming="unnamed", **jane))
+    assert "still counts" in desk.read_email(app, jane["email"]).text
+    assert desk.status(app).count("Counted but not named") == 2  # The table and the officer's list.
+    assert db.read(preview_issue, desk.staff, letter_id=desk.round.letter_id).addressee == 0
+    desk.seal(app, desk.round)
+    editions = str(desk.office.column("SELECT projection FROM letter_edition"))
+    assert ("Acme" in editions, "Pat Visitor" in editions) == (False, False)
+    assert "Later choice" in str(desk.office.column("SELECT record FROM letter_issue"))
+
+
+def test_former_signer_cannot_narrow_a_members_signature(desk):
+    desk.close()
+    with db.transaction() as session:
+        session.execute(sa.update(SignatureRequest).values(revoked_at=desk.staff.at))
+    later = desk.staff.at + timedelta(hours=1)
+    desk.ask("Nova", naming="unnamed", email_key="jane@acme.example", confirmed_at=later)
+    assert db.fetch(list_entries, desk.round, later)[0].signoff.is_public
 
 
 @pytest.mark.integration

@@ -30,6 +30,7 @@ from portal.drafting.readiness.signatory_checks import check_typed_signatories
 from portal.letters.installation import Installation
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.readiness import SealFacts
@@ -246,7 +247,8 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
     A member that withdrew before the letter got its reference number counts as unanswered.
     """
     at = _get_tally_time(session, act, round_id)
-    answers = tally.get_latest_answers(session, round_id)
+    view = signoffs.get_round_unchecked(session, round_id)
+    answers = narrow_signatures(session, view, tally.get_latest_answers(session, round_id))
     states = tally.get_answer_validities(session, round_id, answers, at)
     items = (
         SignoffState.of(

@@ -60,6 +60,7 @@ from portal.letters.verification.steps import ISSUED_ENTRY_KIND
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.answers.narrowing import get_narrowed_answers
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds import closing, deferral
 from portal.signoffs.rounds.queries import find_carried_round
@@ -251,7 +252,7 @@ def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePrevi
     round_ = find_carried_round(session, letter_id)
     if round_ is None:
         raise Conflict(msg("The letter has not been approved, or an officer has returned it to drafting."))
-    signoffs = tally.current_signoffs(session, round_.id, act.at)
+    signoffs = get_narrowed_answers(session, round_, act.at)
     approvals = tally.filter_approvals(round_.rule, signoffs)
     consents = [get_naming_consent(signoff) for signoff in approvals]
     countersigning = round_.countersigning

@@ -22,6 +22,7 @@ from portal.letters.record.schema import ScheduledWork
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AmendmentView
+from portal.signoffs.consents import narrow_consents
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.quorum.rules import NO_MINIMUM
@@ -62,7 +63,11 @@ def build_vote_summary(
         "amendments": summarize_amendments(round_.amendments),
         "answers": {
             signoff.member_id: summarize_answer(signoff, languages[0])
-            for signoff in (*answers.values(), *(supporter.signoff for supporter in supporters))
+            for signoff in (
+                *answers.values(),
+                *frozen.signoffs,
+                *(supporter.signoff for supporter in supporters),
+            )
         }
         | (_summarize_deferred(session, round_.id, languages[0]) if round_.collects_late_signatures else {}),
         "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
@@ -119,6 +124,10 @@ def summarize_answer(one: SignoffView, language: str) -> dict[str, Any]:
     if one.reservation is not None:
         is_lifted = one.reservation.lifted_at is not None
         lines.append((msg("Reservation (lifted)") if is_lifted else msg("Reservation"), one.reservation.text))
+    signed = one.act.get("consents") or {}
+    if one.consents and narrow_consents(signed, one.consents.as_json()) != signed:
+        note = msg("A more private choice, made after signing, applies instead of the one on the receipt.")
+        lines.append((msg("Later choice"), note.render(language)))
     if one.act["reason"]:
         lines.append((msg("Reason"), one.act["reason"]))
     return {"digest": one.digest, "evidence": [[name.render(language), value] for name, value in lines]}

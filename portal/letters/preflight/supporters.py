@@ -16,7 +16,9 @@ from portal.letters.record import supporters as recorded
 from portal.letters.register import queries
 from portal.lib.company_names import get_base_key
 from portal.signoffs import tally
+from portal.signoffs.answers.narrowing import find_issuer_conflict
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
+from portal.signoffs.service import get_round_unchecked
 from portal.signoffs.supporters import list_supporters
 
 
@@ -27,7 +29,9 @@ class _Entry(NamedTuple):
 
 
 def check_entries(session: Session, act: Actor, full: Mapping[str, Any], round_id: str) -> Iterator[Finding]:
-    """Warn of the changed entries that the letter would not print."""
+    """Warn of the changed entries that the letter would not print, or cannot leave out."""
+    if conflict := find_issuer_conflict(session, get_round_unchecked(session, round_id)):
+        yield Finding("issuers", conflict, blocking=True)
     supporters = list_supporters(session, act, round_id=round_id) if recorded.count_supporters(full) else ()
     if count := sum(supporter.has_unreviewed_entry for supporter in supporters):
         message = msg_plural(

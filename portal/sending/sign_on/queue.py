@@ -138,6 +138,7 @@ class Queue:
     """The names of the organisations that are printed on the letter, or still may be."""
     rows: Sequence[SupporterRow] = ()
     """Every supporter, starting with those that need attention. ``supporters`` has only those that count."""
+    rounds: Sequence[RoundView] = ()
 
     @property
     def unflagged(self) -> list[PendingRequest]:
@@ -172,6 +173,7 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
         supporters,
         listed,
         rows,
+        rounds,
     )
 
 

@@ -27,7 +27,7 @@ from portal.members.models import Member
 from portal.notifications import outbox
 from portal.sending.matching import get_name_keys
 from portal.sending.sign_on.queue import PendingRequest, Queue, find_queue
-from portal.signoffs import supporters
+from portal.signoffs import supporters, tally
 from portal.signoffs.emails import build_round_context
 from portal.signoffs.requests import tokens
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
@@ -87,7 +87,7 @@ def reject_requests(session: Session, act: Actor, *, letter_id: str, request_ids
     )
     signers = {
         address_key(row.email) for row in queue.rows if row.supporter.state in {"signed", "waits", "deferred"}
-    }
+    } | _find_member_signers(session, queue)
     messages = [
         _build_email(
             act,
@@ -102,6 +102,20 @@ def reject_requests(session: Session, act: Actor, *, letter_id: str, request_ids
     ]
     outbox.enqueue_messages(session, messages)
     return Outcome([request.id for request in selected])
+
+
+def _find_member_signers(session: Session, queue: Queue) -> set[str]:
+    """Return the keys of the addresses from which the members' standing signatures were given."""
+    return {
+        address_key(answer.act["evidence"].get("signature_request", {}).get("sent_to", ""))
+        for view in queue.rounds
+        if view.leads_to_letter
+        for answer in (
+            {**tally.get_latest_answers(session, view.id)}
+            | {late.member_id: late for late in tally.list_late_withdrawals(session, view.id)}
+        ).values()
+        if answer.approves
+    }
 
 
 def _lock_queue(session: Session, act: Actor, letter_id: str) -> Queue:

@@ -11,6 +11,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.signoffs import tally
 from portal.signoffs.answers import history
+from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.consents import Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import RollEntry, Visibility
@@ -39,6 +40,7 @@ def preview_coalition_paragraph(
         return {}
     reader = None if act.is_staff else act.member_id
     lines, signoffs = _load_visible_answers(session, view, reader, act.at)
+    signoffs = narrow_signatures(session, view, signoffs)
     approvals = {signoff.member_id: signoff for signoff in tally.filter_approvals(view.rule, signoffs)}
     total: int | None = len(approvals)
     if reader is not None:

@@ -52,7 +52,7 @@ def find_earlier_choices(
     related = defaultdict(list)
     for row in (
         *_query_signers_requests(session, campaign_id, tuple(addresses)),
-        *_query_by_address(session, campaign_id, keys),
+        *(_query_by_address(session, campaign_id, keys) if keys else ()),
     ):
         related[row.owner].append(row)
     other_ids = {row.member_id for rows in related.values() for row in rows if row.member_id}
@@ -161,6 +161,10 @@ def _select_signers_requests() -> sa.Select[Any, Any, Any, Any]:
         .join(SignatureRequest, SignatureRequest.email_key == SignOnRequest.email_key)
         .where(SignOnRequest.member_id.is_distinct_from(SignatureRequest.member_id))
         .where(~SignatureRequest.for_works, ~is_for_member)
+        .where(
+            SignatureRequest.revoked_at.is_(None)
+            | (SignatureRequest.revoked_at >= SignOnRequest.confirmed_at)
+        )
     )
 
 

@@ -1,20 +1,23 @@
-"""Limit a signature that is recorded in its signer's absence to what the company last agreed to."""
+"""Limit a signature to what the company last agreed to, when it is recorded and until it is numbered."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
 from typing import Any
 
 from sqlalchemy.orm import Session
 
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.identity.people.email_addresses import address_key
+from portal.signoffs import tally
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
-from portal.signoffs.consents import Naming, fit_consents, narrow_consents
+from portal.signoffs.consents import Listing, Naming, fit_consents, narrow_consents
 from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
@@ -38,23 +41,47 @@ def narrow_signoff_rows(session: Session, rows: Sequence[Mapping[str, Any]]) -> 
     return [narrowed.get(row["id"], row) for row in rows]
 
 
-def narrow_supporters(session: Session, signoffs: Sequence[SignoffView]) -> list[SignoffView]:
-    """Apply to one round's supporters any narrower naming that they asked for before it was numbered."""
-    if not signoffs:
-        return []
-    view = build_round_view(session, get_round_row(session, signoffs[0].round_id))
-    addresses = {signoff.member_id: "" for signoff in signoffs}
-    choices = find_earlier_choices(session, view.campaign_id, addresses, until=view.frozen_at)
-    return [
-        replace(
-            old,
-            consents=replace(
-                old.consents, naming=narrow_naming(view, old.consents.naming, choices.get(old.member_id))
-            ),
-        )
-        for old in signoffs
-        if old.consents
-    ]
+def narrow_signatures(
+    session: Session, view: RoundView, answers: Mapping[str, SignoffView]
+) -> dict[str, SignoffView]:
+    """Apply to a round's answers, by company, any narrower naming or listing chosen before it was numbered.
+
+    Each ``act`` and ``digest`` stays as signed. A joint issuer keeps its naming: see `find_issuer_conflict`.
+    """
+    narrowed, issuer_ids = dict(answers), list_issuer_ids(view.frame)
+    signed = {key: answer.consents for key, answer in answers.items() if answer.consents}
+    for key, choices in _find_last_choices(session, view, signed).items():
+        old = signed[key]
+        new = narrow_consents(old.as_json(), fit_consents(choices, view.frame["addressee"]))
+        naming = old.naming if key in issuer_ids else Naming(new["naming"])
+        listing = Listing(new["listing"]) if old.listing else None
+        narrowed[key] = replace(answers[key], consents=replace(old, naming=naming, listing=listing))
+    return narrowed
+
+
+def get_narrowed_answers(session: Session, view: RoundView, at: datetime) -> dict[str, SignoffView]:
+    """Return `tally.current_signoffs` with the consents that decide who is named and what is listed."""
+    return narrow_signatures(session, view, tally.current_signoffs(session, view.id, at))
+
+
+def find_issuer_conflict(session: Session, view: RoundView) -> LazyMessage | None:
+    """Return why the letter cannot be issued, if a joint issuer signed it and then withheld its name."""
+    answers = tally.get_latest_answers_for(session, view.id, list_issuer_ids(view.frame))
+    for key, choices in _find_last_choices(session, view, answers).items():
+        if answers[key].approves and narrow_naming(view, Naming.public, choices) is not Naming.public:
+            return msg(
+                "%(company)s is a joint issuer but has since asked not to be named publicly. Ask it to sign "
+                "again or withdraw. If signing has closed, the letter must be sent for signature again.",
+                company=LocalizedName("—", names=answers[key].act["member"]["names"]),
+            )
+    return None
+
+
+def _find_last_choices(
+    session: Session, view: RoundView, ids: Collection[str]
+) -> dict[str, Mapping[str, Any]]:
+    addresses = dict.fromkeys(ids, "")
+    return find_earlier_choices(session, view.campaign_id, addresses, until=view.frozen_at) if ids else {}
 
 
 def narrow_naming(view: RoundView, naming: Naming, choices: Mapping[str, Any] | None) -> Naming:

@@ -19,6 +19,7 @@ from portal.drafting import service as drafting
 from portal.lib.company_names import get_base_key
 from portal.lib.title_keys import fold
 from portal.signoffs import tally
+from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.consents import Listing, Naming
 from portal.signoffs.disclosure.matcher import Matcher, Mention, PrefixCollector, TermKind
 from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_letter_mentions, list_party_names
@@ -101,6 +102,13 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
     roll = get_roll(session, view.id)
     answers = tally.current_signoffs(session, view.id, at)
     approvals = {signoff.member_id: signoff for signoff in tally.filter_approvals(view.rule, answers)}
+    mentioned = _find_mentioned_titles(
+        session, view, [signoff.submission_id for signoff in approvals.values()]
+    )
+    all_names = (name for line in roll for name in _list_names(line))
+    if not any(tuple(mentioned.values())) and not _search_text(session, view, Matcher(all_names)):
+        return ()  # Most letters mention nobody, so the later choices need not be read.
+    approvals = narrow_signatures(session, view, approvals)
     names: dict[str, RollLine] = {}
     visible_names = list_party_names(view.frame)
     titles: dict[str, RollLine] = {}
@@ -111,9 +119,6 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
         else:
             names |= dict.fromkeys(_list_names(line), line)
     visible_titles: list[str] = []
-    mentioned = _find_mentioned_titles(
-        session, view, [signoff.submission_id for signoff in approvals.values()]
-    )
     for line in roll:
         if (approval := approvals.get(line.member_id)) and approval.submission_id:
             for title, is_public in mentioned[approval.submission_id]:
@@ -121,8 +126,6 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
                     visible_titles.append(title)
                 else:
                     titles[title] = line
-    if not _search_text(session, view, Matcher(names, titles)):
-        return ()  # The visible terms, which are slow to index, can only rule mentions out.
     matcher = Matcher(names, titles, visible_names=visible_names, visible_titles=visible_titles)
     mentions = [mention for mention in _search_text(session, view, matcher) if mention.is_certain]
     results: dict[tuple[str, TermKind], NamedMember] = {}

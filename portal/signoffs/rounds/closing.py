@@ -25,6 +25,7 @@ from portal.drafting import service as drafting
 from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.answers.narrowing import get_narrowed_answers
 from portal.signoffs.dto import IssuanceSnapshot, RoundView
 from portal.signoffs.models import (
     COUNTERSIGNING_TRANSITIONS,
@@ -449,7 +450,7 @@ def preview_issuance(session: Session, act: Actor, *, round_id: str) -> Issuance
 def _build_snapshot(
     session: Session, at: datetime, row: Round, view: RoundView, verdict: Verdict
 ) -> IssuanceSnapshot:
-    lines, signoffs = get_roll(session, row.id), tally.current_signoffs(session, row.id, at)
+    lines, signoffs = get_roll(session, row.id), get_narrowed_answers(session, view, at)
     revision = drafting.load_revision(session, view.revision_id)
     mandate = row.consent_texts["texts"]["mandate"]
     return IssuanceSnapshot(

@@ -13,9 +13,10 @@ from typing import Final
 from sqlalchemy.orm import Session
 
 from portal.core.digest import digest_of
-from portal.core.errors import StaleDataError
+from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.signoffs import tally
+from portal.signoffs.answers.narrowing import find_issuer_conflict
 from portal.signoffs.models import Round, RoundState, SnapshotEvent
 from portal.signoffs.quorum.evaluation import evaluate_quorum
 from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row
@@ -137,7 +138,11 @@ def require_changes_seen(
     """Raise `StaleDataError` unless the letter is as displayed. Countersigning and issuing both call this.
 
     *shown* is the `LetterChanges.digest`, and *entries* the manifest of the entries. None skips that check.
+    Raises `Conflict` if a joint issuer has since withheld its name.
     """
-    require_entries_seen(session, build_round_view(session, get_round_row(session, round_id)), at, entries)
+    view = build_round_view(session, get_round_row(session, round_id))
+    if conflict := find_issuer_conflict(session, view):
+        raise Conflict(conflict)
+    require_entries_seen(session, view, at, entries)
     if shown is not None and shown != get_letter_changes(session, round_id, at).digest:
         raise StaleDataError(LETTER_CHANGED_MESSAGE)

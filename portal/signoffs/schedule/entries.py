@@ -7,10 +7,11 @@ single digest, it shows who has changed.
 from __future__ import annotations
 
 import hashlib
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final
+from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
@@ -19,7 +20,9 @@ from portal.core.errors import StaleDataError
 from portal.core.i18n.messages import LazyMessage, join_messages, msg
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
-from portal.signoffs.answers.narrowing import narrow_supporters
+from portal.signoffs.answers.entry import describe_signer
+from portal.signoffs.answers.narrowing import narrow_signatures
+from portal.signoffs.consents import Listing, Naming, fit_consents
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.queries import get_roll
@@ -35,12 +38,13 @@ _Manifest = Mapping[str, list[str]]
 
 @dataclass(frozen=True)
 class LetterEntry:
-    """A member or supporter that the letter would include, and the number of its scheduled works."""
+    """A member or supporter that the letter would include, with its printed signer and number of works."""
 
     line: RollLine
     signoff: SignoffView
     works: int
     digests: list[str]
+    signer: Mapping[str, Any] | None = None
 
     @property
     def token(self) -> str:
@@ -65,20 +69,35 @@ def get_signatures(session: Session, view: RoundView, at: datetime) -> dict[str,
 
 def list_entries(session: Session, view: RoundView, at: datetime) -> list[LetterEntry]:
     """Return the letter's entries: members, then supporters."""
-    signatures, lines = get_signatures(session, view, at), _get_lines(session, view)
-    supporters = narrow_supporters(
-        session, [signoff for signoff in signatures.values() if signoff.is_supporter]
-    )
+    signatures = narrow_signatures(session, view, get_signatures(session, view, at))
+    lines = _get_lines(session, view)
+    supporters = [signoff for signoff in signatures.values() if signoff.is_supporter]
     signatures |= {signoff.member_id: signoff for signoff in restrict_entries(session, supporters)}
     signed = snapshots.get_signed_submissions(signatures.values())
     works: dict[str, list[str]] = {member_id: [] for member_id in signatures}
+    printed = Counter[str]()
     for row in snapshots.build_round_schedule(session, view.id, view.campaign_id, signed) if signed else ():
         for owner in row.owners:
             works[owner].append(repr(row))
+        listing = fit_consents({"listing": row.consent}, view.frame["addressee"])["listing"]
+        is_listable = listing != Listing.withheld and not row.has_absent_owner
+        if is_listable and all(_lists_works(signatures[owner]) for owner in row.owners):
+            printed.update(row.owners)
     return [
-        LetterEntry(lines[key], signoff, len(works[key]), _digest_entry(signoff, works[key]))
+        LetterEntry(
+            lines[key],
+            signoff,
+            printed[key],
+            _digest_entry(signoff, works[key]),
+            describe_signer(signoff, view.frame, "UTC"),
+        )
         for key, signoff in signatures.items()
     ]
+
+
+def _lists_works(signoff: SignoffView) -> bool:
+    consents = signoff.consents
+    return consents is not None and consents.naming != Naming.unnamed and consents.listing != Listing.withheld
 
 
 def _digest_entry(signoff: SignoffView, works: Collection[str]) -> list[str]:

@@ -34,7 +34,7 @@ from portal.signoffs.answers.entry import (
 )
 from portal.signoffs.answers.reservations import RESERVATION_CHANGED_MESSAGE
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page, load_supplement_page
-from portal.signoffs.consents import describe_listing
+from portal.signoffs.consents import describe_listing, narrow_consents
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import (
     LiftReservationForm,
@@ -66,6 +66,7 @@ _SENT_AGAIN_MESSAGE = msg("The letter has been sent again since you opened it. C
 
 bp.add_app_template_global(list_printed_names, "printed_names")
 bp.add_app_template_global(describe_listing)
+bp.add_app_template_global(narrow_consents)
 bp.add_app_template_global(describe_location)
 
 

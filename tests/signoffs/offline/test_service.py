@@ -34,6 +34,7 @@ from portal.signoffs.offline.queries import (
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.labels import summarize_receipt
+from portal.signoffs.schedule.entries import list_entries
 from tests.conftest import make_actor
 from tests.members.conftest import make_person
 from tests.signoffs.offline.test_validation import PDF
@@ -359,3 +360,4 @@ def test_offline_approval_of_joint_issuer_needs_public_name_and_prints_its_signe
     assert [problem.where for problem in caught.value.problems] == ["naming"]
     signoff = confirm(scenario, record_answer(scenario, consents=CONSENTS)).signoff
     assert describe_signer(signoff, scenario.round.frame, "UTC")["name"] == "Hanako Yamada"
+    assert db.fetch(list_entries, scenario.round, signoff.at)[0].signer["name"] == "Hanako Yamada"

@@ -106,6 +106,15 @@ def test_stale_form_does_not_widen_colleagues_narrower_consent(site, round_id):
     assert (answer.sequence, answer.consents.naming) == (2, "unnamed")
 
 
+def test_signer_is_told_that_a_later_choice_applies(site, round_id, monkeypatch):
+    path, client = f"/rounds/{round_id}/sign", site.client(site.member(0))
+    site.post(site.member(0), path, **SIGN)
+    assert "made after signing" not in client.get(path).text
+    later = {"naming": "unnamed", "listing": "withheld", "corrections": True}
+    monkeypatch.setattr("portal.signoffs.answers.signing_page.get_earlier_consents", lambda *_: later)
+    assert "made after signing" in client.get(path).text
+
+
 def test_signer_confirms_wider_choice_in_prepared_answer(site, round_id):
     path, client = f"/rounds/{round_id}/sign", site.client(site.member(0))
     site.post(site.member(0), path, **SIGN | {"naming": "unnamed"})

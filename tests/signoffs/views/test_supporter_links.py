@@ -117,6 +117,8 @@ def test_supporter_signs_revision_despite_two_person_rule_and_keeps_naming(site,
     configure(two_people=True)
     email = get_last_context(scenario, "signoffs/request")
     assert (email["revised"], email["note"]) == (True, "")
+    db.run(links.open_link, scenario.staff, letter_id=scenario.letter_id)
+    assert "Supporters (1)" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     page = supporter.client.get(supporter.path).text
     assert "The letter has been revised" in page
     assert "Approve and sign" in page

@@ -1,0 +1,62 @@
+"""A later, narrower choice applies to a member's signature until the letter is numbered."""
+
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict
+from portal.members.models import Merged
+from portal.signoffs import service as signoffs
+from portal.signoffs.schedule.entries import list_entries
+from tests.signoffs.scenario import AT, CONSENTS
+
+pytestmark = pytest.mark.both_databases
+
+
+def sign_all(scenario, *, issuers=()):
+    options = {"options": campaigns.LetterOptions(), "issuers": issuers}
+    db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, **options)
+    scenario.open(visibility="names", officers_needed=1)
+    scenario.sign(0)
+    scenario.sign(2, consents=CONSENTS | {"naming": "unnamed", "listing": "withheld"})
+
+
+def narrow_first(scenario):
+    merge = Merged(member_id=scenario.member_ids[2], into_id=scenario.member_ids[0], at=AT)
+    db.run(lambda session, _act: session.add(merge), scenario.staff)
+
+
+def test_later_choice_applies_to_other_members_officer_and_letter_but_not_to_receipt(scenario):
+    sign_all(scenario)
+    first, second, _ = scenario.member_ids
+    view = scenario.carry(1)
+    narrow_first(scenario)
+    ballot = db.read(signoffs.get_ballot, scenario.signatories[second], round_id=view.id)
+    assert ballot.names == (ballot.line.names,)
+    scenario.countersign()
+    (sealed,) = (signoff for signoff in scenario.freeze().signoffs if signoff.member_id == first)
+    assert sealed in [entry.signoff for entry in db.fetch(list_entries, view, AT)]
+    assert (sealed.consents.naming, sealed.consents.listing) == ("unnamed", "withheld")
+    assert (sealed.act["consents"], digest_of(sealed.act)) == (CONSENTS, sealed.digest)
+
+
+def test_joint_issuers_later_choice_blocks_issue_and_it_can_still_withdraw(scenario):
+    sign_all(scenario, issuers=scenario.member_ids[:1])
+    scenario.carry(1)
+    scenario.countersign()
+    narrow_first(scenario)
+    with pytest.raises(Conflict, match="is a joint issuer"):
+        scenario.freeze()
+    scenario.withdraw(0)
+    assert scenario.now().was_returned
+
+
+def test_joint_issuer_lifts_the_block_by_signing_again(scenario):
+    sign_all(scenario, issuers=scenario.member_ids[:1])
+    narrow_first(scenario)
+    scenario.sign(0, at=AT + timedelta(seconds=1))
+    scenario.carry(1)
+    assert scenario.countersign().state == "complete"
