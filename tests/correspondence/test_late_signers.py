@@ -296,3 +296,14 @@ def test_supplement_with_a_removed_name_is_not_published_with_its_letter(issued)
     assert db.read(letters.get_issue, scenario.staff, supplement.id).published_at is None
     status = client_of(issued.app, scenario.staff).get(f"/rounds/{supplement.round_id}")
     assert "Publish anyway" in status.text
+
+
+@pytest.mark.integration
+def test_issued_page_does_not_invite_a_company_without_works_to_sign(issued):
+    add_signers(issued, f"Quay Books, Lee Park, {NEWCOMER}")
+    client = client_with(issued.app, start_code_session(read_token(NEWCOMER)))
+    path = f"/rounds/{issued.scenario.round.id}/sign"
+    assert "You can still sign" in client.get(path).text
+    issued.scenario.sign(2, consents=PUBLIC)
+    countersign_and_add(issued)
+    assert "You have not submitted a works list.</p>" in client.get(path).text

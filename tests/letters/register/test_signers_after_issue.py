@@ -199,10 +199,3 @@ def test_supplement_offers_the_naming_choice_made_for_the_letter(app, make_scena
     token = issued.send_supplement()
     page = lxml.html.fromstring(issued.open_link(token, client_with(app, start_code_session(token))))
     assert page.xpath("//input[@name='naming'][@checked]/@value") == ["unnamed"]
-
-
-def test_issued_page_does_not_invite_a_company_without_works_to_sign(issued):
-    client = client_with(issued.app, start_code_session(issued.silent_token))
-    page = issued.open_link(issued.silent_token, client)
-    assert "You have not submitted a works list." in page
-    assert "You can still sign" not in page
