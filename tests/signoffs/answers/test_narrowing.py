@@ -11,6 +11,7 @@ from portal.core.errors import Conflict
 from portal.members.models import Merged
 from portal.signoffs import service as signoffs
 from portal.signoffs.schedule.entries import list_entries
+from portal.works.service import ScheduleRow
 from tests.signoffs.scenario import AT, CONSENTS
 
 pytestmark = pytest.mark.both_databases
@@ -41,6 +42,19 @@ def test_later_choice_applies_to_other_members_officer_and_letter_but_not_to_rec
     assert sealed in [entry.signoff for entry in db.fetch(list_entries, view, AT)]
     assert (sealed.consents.naming, sealed.consents.listing) == ("unnamed", "withheld")
     assert (sealed.act["consents"], digest_of(sealed.act)) == (CONSENTS, sealed.digest)
+
+
+def test_officers_list_counts_only_works_that_are_printed(scenario, monkeypatch):
+    sign_all(scenario)
+    scenario.sign(1, consents=CONSENTS | {"listing": "withheld"})
+    rows = [
+        ScheduleRow((owner,), "Tides", {}, "book", None, (), consent)
+        for owner in scenario.member_ids
+        for consent in ("public", "withheld")
+    ]
+    monkeypatch.setattr("portal.signoffs.schedule.snapshots.build_round_schedule", lambda *_: rows)
+    works = {entry.line.member_id: entry.works for entry in db.fetch(list_entries, scenario.round, AT)}
+    assert [works[key] for key in scenario.member_ids] == [1, 0, 0]
 
 
 def test_joint_issuers_later_choice_blocks_issue_and_it_can_still_withdraw(scenario):
