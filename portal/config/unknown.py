@@ -34,6 +34,7 @@ TOOL_VARIABLES: Final = frozenset(
         "HOST",
         "NODES",
         "SOAK",
+        "AUDIT",
         "NO_SKIP",
         "TEST_DATA",
         "LOOK",

@@ -103,7 +103,7 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path,
     round_ = setup_steps.open_vote(staff, db.read(drafting.get_letter, staff, letter_id=letter_id).latest)
     naoko.opens(f"/rounds/{round_.id}/sign")
     naoko.chooses("Name us publicly")
-    wishes.choose("Takahashi Eizo Inc.", "public")
+    wishes.choose("Northgate Ferries Ltd", "public")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
     sakura.opens(f"/rounds/{round_.id}")
