@@ -346,6 +346,11 @@ def get_root_hash(session: Session, size: int | None = None) -> bytes:
     return _compute_root(session, get_log_size(session) if size is None else size)
 
 
+def select_any_entry(kind: str, subject: sa.SQLColumnExpression[str]) -> sa.Exists:
+    """Return the condition that the log has an entry of this kind about *subject*."""
+    return sa.exists().where(LogEntry.kind == kind, LogEntry.subject == subject)
+
+
 def find_entry_position(session: Session, kind: str, subject: str) -> int | None:
     """Return the position of the latest entry of *kind* about *subject*, or None."""
     return max((row.position for row in _select_positions(session, kind, subject)), default=None)

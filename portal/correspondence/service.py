@@ -62,8 +62,8 @@ from portal.correspondence.visibility import (
 )
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
-from portal.letters.models import Issue
 from portal.letters.register.public_text import find_withheld
+from portal.letters.register.queries import get_issue_row
 
 __all__ = [
     "Assessment",
@@ -169,7 +169,7 @@ def _to_delivery_view(session: Session, act: Actor, row: Delivery, access: Membe
 def _is_withheld(session: Session, act: Actor, issue_id: str, texts: list[str | None]) -> bool:
     if act.is_staff:
         return False
-    campaign_id = session.scalars(sa.select(Issue.campaign_id).where(Issue.id == issue_id)).one()
+    campaign_id = get_issue_row(session, issue_id).campaign_id
     return find_withheld(session, campaign_id, texts, act.member_id) is not None
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -12,9 +11,8 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.correspondence.models import MemberAccess, MemberAccessSetting
-from portal.drafting.models import Letter
 from portal.members import service as members
-from portal.signoffs.models import Decision, Round, Signoff
+from portal.signoffs.rounds.case_queries import has_declined
 
 
 def require_participant(session: Session, act: Actor, campaign_id: str) -> None:
@@ -34,16 +32,9 @@ def get_reader_access(session: Session, act: Actor, campaign_id: str) -> MemberA
     """Return how much the actor may see, or None for a company whose last answer in the case declined."""
     if act.member_id is None:
         return MemberAccess.files
-    last_answer = session.scalar(
-        sa.select(Signoff.decision)
-        .join(Round, Round.id == Signoff.round_id)
-        .join(Letter, Letter.id == Round.letter_id)
-        .where(Letter.campaign_id == campaign_id, Signoff.decision != Decision.withdraw)
-        .where(Signoff.member_id.in_(members.list_represented_ids(session, act)))
-        .order_by(Signoff.at.desc(), Signoff.id.desc())
-        .limit(1)
-    )
-    return None if last_answer is Decision.decline else get_member_access(session, campaign_id)
+    if has_declined(session, campaign_id, members.list_represented_ids(session, act)):
+        return None
+    return get_member_access(session, campaign_id)
 
 
 def set_member_access(session: Session, act: Actor, *, campaign_id: str, sight: MemberAccess) -> None:

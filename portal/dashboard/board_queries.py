@@ -15,7 +15,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import read_confirmations
 from portal.members.contacts import select_members_with_address
-from portal.members.models import Merged
+from portal.members.member_merge import select_merges
 from portal.members.registry.ordering import select_member_names
 from portal.notifications.email_states import select_undelivered_addresses
 from portal.signoffs import vote_groups
@@ -38,7 +38,7 @@ def _select_facts(campaign_id: str, revision_id: str, round_id: str) -> sa.Selec
         member.c.reading,
         member.c.category,
         member.c.kind,
-        sa.exists().where(Merged.member_id == invited.c.member_id).label("is_merged"),
+        sa.exists().where(select_merges().c.member_id == invited.c.member_id).label("is_merged"),
         size.label("works"),
         submitted_at.label("submitted_at"),
         read_confirmations.select_read_time(revision_id, invited.c.member_id).label("read_at"),

@@ -79,6 +79,11 @@ def list_company_ids(session: Session, member_id: str) -> tuple[str, ...]:
     return _list_with_merged(session, get_company_id(session, member_id))
 
 
+def select_merges() -> sa.Subquery:
+    """Return a subquery of every merge: ``member_id``, ``into_id`` and ``at``."""
+    return sa.select(Merged.member_id, Merged.into_id, Merged.at).subquery()
+
+
 @db.cached_query
 def map_merged_ids(session: Session) -> dict[str, str]:
     """Return the current ID of every entry that has been merged, by its own ID."""

@@ -83,7 +83,7 @@ class InboxMessage:
 def read_inbox_message(path: Path) -> InboxMessage:
     """Read the headers of the message in *path*."""
     with path.open("rb") as file:
-        headers = b"".join(takewhile(lambda line: line.strip(b"\r\n"), file))
+        headers = b"".join(takewhile(lambda line: line not in {b"\r\n", b"\n"}, file))
     return InboxMessage(path.stem, *_parse_headers(headers), path)
 
 

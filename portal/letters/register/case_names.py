@@ -8,22 +8,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.drafting.models import Letter
 from portal.letters.models import Issue, Notice, NoticeKind
 from portal.signoffs.disclosure.matcher import Matcher
-from portal.signoffs.models import RollEntry, Round
-
-
-@db.cached_query
-def list_roll_names(session: Session, campaign_id: str) -> frozenset[tuple[str, str]]:
-    """Return the ID and each name of every member and supporter on any roll of the case."""
-    query = sa.select(RollEntry.member_id, RollEntry.names, RollEntry.legal_name).join(Round).join(Letter)
-    return frozenset(
-        (member_id, name)
-        for member_id, names, legal_name in session.execute(query.where(Letter.campaign_id == campaign_id))
-        for name in (*names.values(), legal_name)
-        if name
-    )
+from portal.signoffs.rounds.case_queries import list_roll_names
 
 
 @db.cached_query

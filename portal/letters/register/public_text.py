@@ -11,13 +11,11 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.models import Letter
 from portal.letters.issuance.snapshot import deserialize_scheduled_work
 from portal.letters.models import Issue
 from portal.letters.record import editions, schema
@@ -27,9 +25,9 @@ from portal.lib.title_keys import fold
 from portal.members import service as members
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.passages import list_party_names
-from portal.signoffs.models import Round
-from portal.works.models import Submission
+from portal.signoffs.rounds import case_queries
 from portal.works.service import load_submitted_titles
+from portal.works.submissions.service import map_submitters
 
 _Index = tuple[Matcher, Mapping[str, set[str]]]
 """A matcher, and the IDs of the companies that each folded term belongs to."""
@@ -83,15 +81,14 @@ def _get_original_reference(issue: Issue) -> str:
 def _load_index(session: Session, campaign_id: str, shown_ids: tuple[str, ...]) -> _Index:
     """Index the case's names and titles. Those that the issues *shown_ids* make public are not matched."""
     participants = campaigns.list_participants(session, campaign_id)
-    names = case_names.list_roll_names(session, campaign_id) | {
+    names = case_queries.list_roll_names(session, campaign_id) | {
         (member.member_id, name)
         for member in members.roll_members(session, [participant.member_id for participant in participants])
         for name in member.names.values()
     }
-    frames = session.scalars(sa.select(Round.frame).join(Letter).where(Letter.campaign_id == campaign_id))
+    frames = case_queries.list_frames(session, campaign_id)
     parties = frozenset(name for frame in frames for name in list_party_names(frame))
-    query = sa.select(Submission.id, Submission.member_id).where(Submission.campaign_id == campaign_id)
-    submitters = {row.id: row.member_id for row in session.execute(query)}
+    submitters = map_submitters(session, campaign_id)
     removed = case_names.list_removed_ids(session, campaign_id)
     cache = _get_index_cache(names, parties, frozenset(submitters), removed, shown_ids)
     if not cache:

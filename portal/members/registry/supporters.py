@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -28,3 +29,8 @@ def create_supporters(
     ]
     db.bulk_insert(session, Member.__table__, rows)
     return [str(row["id"]) for row in rows]
+
+
+def select_supporters() -> sa.Subquery:
+    """Return a subquery of every supporter's ``id`` and ``names``."""
+    return sa.select(Member.id, Member.names).where(Member.is_supporter).subquery()

@@ -30,12 +30,12 @@ from portal.signoffs.answers.narrowing import narrow_naming
 from portal.signoffs.consents import Naming
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import Signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
 from portal.signoffs.rounds.frame import list_issuer_ids, takes_supporters
 from portal.signoffs.rounds.queries import get_roll, get_round_row, list_letter_rounds
+from portal.signoffs.sign_on.entries import find_supporter_logo
 from portal.signoffs.sign_on.links import get_link
 from portal.signoffs.sign_on.models import RequestState, SignOnRequest
 from portal.signoffs.supporters import SignOnAnswer, Supporter, find_signed_text, list_all_supporters
@@ -180,8 +180,8 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
 def get_logo_file(session: Session, act: Actor, *, request_id: str) -> str:
     """Return the digest of the logo of a pending request or a supporter's sign-off. Raises `NotFound`."""
     require_permission(act, Permission.board_read)
-    if (signoff := session.get(Signoff, request_id)) and signoff.act.get("supporter") and signoff.logo:
-        return str(signoff.logo["file"])
+    if logo := find_supporter_logo(session, request_id):
+        return logo
     row = session.get(SignOnRequest, request_id)
     if row is None or row.state is not RequestState.pending or not row.logo:
         raise NotFound

@@ -23,7 +23,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.identity.people.email_addresses import address_key
 from portal.letters.supplements import get_or_open_round
-from portal.members.models import Member
+from portal.members.registry.supporters import select_supporters
 from portal.notifications import outbox
 from portal.sending.matching import get_name_keys
 from portal.sending.sign_on.queue import PendingRequest, Queue, find_queue
@@ -167,14 +167,15 @@ def _match_returning(
     session: Session, queue: Queue, answers: Sequence[supporters.SignOnAnswer]
 ) -> list[supporters.SignOnAnswer]:
     """Link each answer to the case's supporter with its name and address, unless that one is listed."""
+    supporter = select_supporters().c
     query = (
-        sa.select(Member.id, Member.names, SignatureRequest.email_key)
-        .join(SignatureRequest, SignatureRequest.member_id == Member.id)
-        .where(Member.is_supporter, is_for_case(queue.original.campaign_id), IS_CURRENT)
+        sa.select(supporter.id, supporter.names, SignatureRequest.email_key)
+        .join(SignatureRequest, SignatureRequest.member_id == supporter.id)
+        .where(is_for_case(queue.original.campaign_id), IS_CURRENT)
     )
     known = {
         (row.email_key, key): row.id
-        for row in session.execute(query.order_by(Member.id))
+        for row in session.execute(query.order_by(supporter.id))
         for name in row.names.values()
         for key in get_name_keys(name)[0]
     }

@@ -15,11 +15,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.drafting.models import Letter
-from portal.members.models import Member, Merged
+from portal.members.member_merge import select_merges
+from portal.members.registry.supporters import select_supporters
 from portal.signoffs.consents import Naming, narrow_consents
 from portal.signoffs.models import Round, Signoff
-from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.models import LETTERS, SignatureRequest
 from portal.signoffs.sign_on.models import RetainedChoice, SignOnRequest
 
 # The register belongs to a higher layer, so its models cannot be imported.
@@ -85,7 +85,7 @@ def _combine(choices: Sequence[_Choice]) -> _Choice | None:
 
 def _load_histories(session: Session, campaign_id: str, ids: Iterable[str]) -> dict[str, list[_Choice]]:
     """Return the choices of each record. A duplicate's last choice takes effect when it is merged."""
-    all_ids, merges = list(ids), list[Merged]()
+    all_ids, merges = list(ids), list[sa.Row[Any]]()
     pending = tuple(all_ids)
     while found := _query_merges(session, pending):
         merges += found
@@ -107,8 +107,9 @@ def _load_histories(session: Session, campaign_id: str, ids: Iterable[str]) -> d
 
 
 @db.prepared_query
-def _query_merges(member_ids: tuple[str, ...]) -> sa.Select[Merged]:
-    return sa.select(Merged).where(Merged.into_id.in_(member_ids))
+def _query_merges(member_ids: tuple[str, ...]) -> sa.Executable:
+    merges = select_merges()
+    return sa.select(merges).where(merges.c.into_id.in_(member_ids))
 
 
 @db.prepared_query
@@ -121,8 +122,8 @@ def _query_signoffs(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executa
             Signoff.id, Signoff.member_id, Signoff.consents, Signoff.act, Round.frozen_at, at.label("at")
         )
         .join(Round, Round.id == Signoff.round_id)
-        .join(Letter, Letter.id == Round.letter_id)
-        .where(Letter.campaign_id == campaign_id, Signoff.member_id.in_(member_ids))
+        .join(LETTERS, LETTERS.c.id == Round.letter_id)
+        .where(LETTERS.c.campaign_id == campaign_id, Signoff.member_id.in_(member_ids))
         .order_by(Round.letter_id, *order)
     )
 
@@ -138,7 +139,7 @@ def _query_name_removals(campaign_id: str) -> sa.Executable:
 
 def retain_choices(session: Session, is_deleted: sa.ColumnElement[bool]) -> None:
     """Keep the effect of the sign-on requests that are about to be deleted, without their personal data."""
-    query = _select_signers_requests().add_columns(Letter.campaign_id, SignOnRequest.id).where(is_deleted)
+    query = _select_signers_requests().add_columns(LETTERS.c.campaign_id, SignOnRequest.id).where(is_deleted)
     columns = ("owner_id", "member_id", "naming", "confirmed_at", "campaign_id", "request_id")
     session.execute(sa.insert(RetainedChoice).from_select(columns, query.distinct()))
 
@@ -148,19 +149,19 @@ def _select_requests(owner: sa.SQLColumnExpression[str]) -> sa.Select[Any, Any, 
         sa.select(
             owner.label("owner"), SignOnRequest.member_id, SignOnRequest.naming, SignOnRequest.confirmed_at
         )
-        .join_from(SignOnRequest, Letter, Letter.id == SignOnRequest.letter_id)
+        .join_from(SignOnRequest, LETTERS, LETTERS.c.id == SignOnRequest.letter_id)
         .where(SignOnRequest.confirmed_at.is_not(None))
     )
 
 
 def _select_signers_requests() -> sa.Select[Any, Any, Any, Any]:
     """Select signers' sign-on requests, except those accepted for a member or for the company itself."""
-    is_for_member = sa.exists().where(Member.id == SignOnRequest.member_id, ~Member.is_supporter)
+    is_for_supporter = sa.exists().where(select_supporters().c.id == SignOnRequest.member_id)
     return (
         _select_requests(SignatureRequest.member_id)
         .join(SignatureRequest, SignatureRequest.email_key == SignOnRequest.email_key)
         .where(SignOnRequest.member_id.is_distinct_from(SignatureRequest.member_id))
-        .where(~SignatureRequest.for_works, ~is_for_member)
+        .where(~SignatureRequest.for_works, SignOnRequest.member_id.is_(None) | is_for_supporter)
         .where(
             SignatureRequest.revoked_at.is_(None)
             | (SignatureRequest.revoked_at >= SignOnRequest.confirmed_at)
@@ -172,7 +173,7 @@ def _select_signers_requests() -> sa.Select[Any, Any, Any, Any]:
 def _query_signers_requests(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
     return sa.union_all(
         _select_signers_requests().where(
-            Letter.campaign_id == campaign_id, SignatureRequest.member_id.in_(member_ids)
+            LETTERS.c.campaign_id == campaign_id, SignatureRequest.member_id.in_(member_ids)
         ),
         sa.select(
             RetainedChoice.owner_id,
@@ -189,7 +190,7 @@ def _query_by_address(campaign_id: str, keys: tuple[str, ...]) -> sa.Executable:
     signers = sa.select(SignatureRequest.email_key, SignatureRequest.member_id, sa.null(), sa.null())
     return sa.union(
         _select_requests(SignOnRequest.email_key).where(
-            Letter.campaign_id == campaign_id, SignOnRequest.email_key.in_(keys)
+            LETTERS.c.campaign_id == campaign_id, SignOnRequest.email_key.in_(keys)
         ),
         signers.where(SignatureRequest.email_key.in_(keys), ~SignatureRequest.for_works),
     )

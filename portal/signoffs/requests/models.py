@@ -91,13 +91,13 @@ def is_for_round(round_id: str) -> sa.ColumnElement[bool]:
     return is_for_letter(letter_id.scalar_subquery())
 
 
-_LETTER: Final = sa.table("letter", sa.column("id", Id), sa.column("campaign_id", Id))
+LETTERS: Final = sa.table("letter", sa.column("id", Id), sa.column("campaign_id", Id))
 _MERGED: Final = sa.table("member_merged", sa.column("member_id"), sa.column("into_id"), sa.column("at"))
 
 
 def select_case_letters(campaign_id: str) -> sa.Select[str]:
     """Select the ids of the campaign's letters."""
-    return sa.select(_LETTER.c.id).where(_LETTER.c.campaign_id == campaign_id).correlate(None)
+    return sa.select(LETTERS.c.id).where(LETTERS.c.campaign_id == campaign_id).correlate(None)
 
 
 def is_for_case(campaign_id: str) -> sa.ColumnElement[bool]:
@@ -114,8 +114,8 @@ def _select_letter(request: sa.FromClause) -> sa.ColumnElement[str]:
 
 
 def _select_case(request: sa.FromClause) -> sa.ScalarSelect[str]:
-    query = sa.select(_LETTER.c.campaign_id).where(_LETTER.c.id == _select_letter(request))
-    return query.correlate_except(_LETTER).scalar_subquery()
+    query = sa.select(LETTERS.c.campaign_id).where(LETTERS.c.id == _select_letter(request))
+    return query.correlate_except(LETTERS).scalar_subquery()
 
 
 def _is_replaced() -> sa.ColumnElement[bool]:

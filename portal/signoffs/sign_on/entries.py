@@ -14,7 +14,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.audit.models import LogEntry
+from portal.audit import log
 from portal.signoffs import tally
 from portal.signoffs.consents import Naming
 from portal.signoffs.dto import SignoffView
@@ -28,7 +28,7 @@ def restrict_entries(session: Session, signoffs: Sequence[SignoffView]) -> list[
     """Return the supporters' signatures as they may be printed, with at most one query."""
     accepted = defaultdict(list)
     if ids := [signoff.member_id for signoff in signoffs if not _is_from_request(signoff)]:
-        is_logged = sa.exists().where(LogEntry.kind == ENTRY_ACCEPTED, LogEntry.subject == Signoff.id)
+        is_logged = log.select_any_entry(ENTRY_ACCEPTED, Signoff.id)
         query = sa.select(Signoff, is_logged).where(Signoff.member_id.in_(ids))
         for row, is_reviewed in session.execute(query).all():
             (earlier,) = tally.to_signoff_views(session, [row])
@@ -38,6 +38,12 @@ def restrict_entries(session: Session, signoffs: Sequence[SignoffView]) -> list[
         signoff if _is_from_request(signoff) else _restrict(signoff, accepted[signoff.member_id])
         for signoff in signoffs
     ]
+
+
+def find_supporter_logo(session: Session, signoff_id: str) -> str | None:
+    """Return the digest of the logo in a supporter's sign-off, if any. The caller checks access."""
+    row = session.get(Signoff, signoff_id)
+    return str(row.logo["file"]) if row and row.act.get("supporter") and row.logo else None
 
 
 def _is_from_request(signoff: SignoffView) -> bool:

@@ -16,6 +16,7 @@ from portal.letters.issuance.download_links import build_download_context, resol
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.signoffs.answers.history import get_last_consents
+from portal.signoffs.schedule.entries import list_entries
 from tests.application.small_app import client_of, submit
 from tests.letters.register.issued import SILENT, is_accessible, issue_letter, issue_open_vote
 from tests.signoffs.requests.helpers import (
@@ -57,6 +58,23 @@ def test_follow_up_knows_removed_name_and_choices_made_on_letter_and_supplement(
     last = [db.fetch(get_last_consents, follow_up.id, member_id) for member_id in scenario.member_ids]
     assert [consents["naming"] for consents in last] == ["addressee", "public", "unnamed"]
     assert last[1]["listing"] == "withheld"
+
+
+def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
+    scenario = issued.scenario
+    text = db.fetch(load_revision, scenario.round.revision_id).document
+    scenario.letter_id = db.run(
+        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
+    ).id
+    scenario.publish("Follow-up", lambda _code, text: text)
+    open_vote(scenario)
+    scenario.sign(0, consents=CONSENTS | {"naming": "public"})
+    later = scenario.at(
+        scenario.signatories[scenario.member_ids[0]], scenario.staff.at + timedelta(minutes=1)
+    )
+    db.run(supplements.withdraw_name, later, issue_id=issued.issue.id)
+    (entry,) = db.fetch(list_entries, scenario.round, later.at)
+    assert entry.signoff.consents.naming == "addressee"
 
 
 def test_name_removed_before_publication_waits_for_staff(issued):

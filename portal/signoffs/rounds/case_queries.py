@@ -1,0 +1,47 @@
+"""Read across all the rounds of a case. Nothing here checks access."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.signoffs.models import Decision, RollEntry, Round, Signoff
+from portal.signoffs.requests.models import select_case_letters
+
+
+@db.cached_query
+def list_roll_names(session: Session, campaign_id: str) -> frozenset[tuple[str, str]]:
+    """Return the ID and each name of every member and supporter on any roll of the case."""
+    query = sa.select(RollEntry.member_id, RollEntry.names, RollEntry.legal_name).join(Round)
+    return frozenset(
+        (member_id, name)
+        for member_id, names, legal_name in session.execute(query.where(_is_in_case(campaign_id)))
+        for name in (*names.values(), legal_name)
+        if name
+    )
+
+
+def list_frames(session: Session, campaign_id: str) -> Sequence[Mapping[str, Any]]:
+    """Return the frame of every round of the case."""
+    return session.scalars(sa.select(Round.frame).where(_is_in_case(campaign_id))).all()
+
+
+def has_declined(session: Session, campaign_id: str, member_ids: Collection[str]) -> bool:
+    """Return True if the last answer under any of one company's IDs declined. Withdrawals are ignored."""
+    last_answer = session.scalar(
+        sa.select(Signoff.decision)
+        .join(Round, Round.id == Signoff.round_id)
+        .where(_is_in_case(campaign_id), Signoff.decision != Decision.withdraw)
+        .where(Signoff.member_id.in_(member_ids))
+        .order_by(Signoff.at.desc(), Signoff.id.desc())
+        .limit(1)
+    )
+    return last_answer is Decision.decline
+
+
+def _is_in_case(campaign_id: str) -> sa.ColumnElement[bool]:
+    return Round.letter_id.in_(select_case_letters(campaign_id))
