@@ -52,7 +52,7 @@ def test_pythons_add_in_three_ways(name, total):
 
 
 @pytest.mark.parametrize(
-    ("specimens", "layout"), [*((LETTERS, layout) for layout in (3, 4, 5, 6)), (RECEIPTS, 2), (RECEIPTS, 3)]
+    ("specimens", "layout"), [*((LETTERS, layout) for layout in range(3, 8)), (RECEIPTS, 2), (RECEIPTS, 3)]
 )
 def test_specimen_detects_arithmetic_and_passes_no_float_to_sum(specimens, layout, monkeypatch):
     """This covers the libraries too. Receipt layout 1 is only ever checked together with layout 2."""
