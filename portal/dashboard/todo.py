@@ -33,7 +33,6 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.offline.queries import list_offline_answers, select_any_answer
 from portal.signoffs.sign_on.models import select_pending_count
-from portal.works import service as works
 
 
 @dataclass(frozen=True)
@@ -41,7 +40,8 @@ class TodoItem:
     """A pending task: its description, its link (endpoint and values) and its button label.
 
     ``permission`` is required to do it. ``overdue`` means that its deadline has passed. An
-    ``optional`` task holds nothing up, so it is never presented as the next step.
+    ``optional`` task holds nothing up, so it is never presented as the next step. An ``urgent`` one
+    is listed first.
     """
 
     sentence: LazyMessage
@@ -51,6 +51,7 @@ class TodoItem:
     permission: Permission
     overdue: bool = False
     optional: bool = False
+    urgent: bool = False
 
 
 @dataclass(frozen=True)
@@ -68,8 +69,9 @@ class CampaignTodos:
 
     @property
     def all_items(self) -> tuple[TodoItem, ...]:
-        """All tasks, starting with the next step."""
-        return ((self.next,) if self.next else ()) + self.beside
+        """All tasks, starting with the urgent ones and then the next step."""
+        items = ((self.next,) if self.next else ()) + self.beside
+        return tuple(sorted(items, key=lambda item: not item.urgent))
 
 
 def get_campaign_todos(
@@ -80,7 +82,12 @@ def get_campaign_todos(
     *today* is the date in the association's time zone. It defaults to the date in UTC.
     """
     step = get_next_step(board)
-    other_todos = tuple(_list_other_todos(session, act, board, today or act.at.date()))
+    other_todos = tuple(
+        sorted(
+            _list_other_todos(session, act, board, today or act.at.date()),
+            key=lambda item: (not item.urgent, not item.overdue, item.optional, not act.may(item.permission)),
+        )
+    )
     if board.issue is not None and (send_todo := _build_send_todo(board.issue)) in other_todos:
         step, other_todos = send_todo, tuple(item for item in other_todos if item != send_todo)
     all_items = ((step,) if step else ()) + other_todos
@@ -123,12 +130,12 @@ def list_general_todos(session: Session, act: Actor) -> tuple[TodoItem, ...]:
 
 
 def sort_by_urgency(lines: Iterable[CampaignTodos]) -> list[CampaignTodos]:
-    """Sort campaigns: overdue tasks first, then tasks that the actor can do, then the nearest deadline."""
+    """Sort campaigns: urgent or overdue tasks first, then the actor's own, then the nearest deadline."""
     no_deadline = datetime.max.replace(tzinfo=UTC)
     return sorted(
         lines,
         key=lambda todos: (
-            not any(item.overdue for item in todos.all_items),
+            not any(item.urgent or item.overdue for item in todos.all_items),
             not todos.mine,
             todos.until or no_deadline,
         ),
@@ -201,9 +208,8 @@ def _build_campaign_todo(
 def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Executable:
     """Count what awaits staff in a campaign, and find out which other kinds of task it could have."""
     return sa.select(
-        works.select_unreviewed_count(campaign_id).label("lists"),
         policy.select_open_count(letter_id).label("comments"),
-        holds.select_pending_count(campaign_id).label("holds"),
+        holds.select_blocking_count(campaign_id, letter_id).label("holds"),
         select_pending_count(letter_id).scalar_subquery().label("sign_on_requests"),
         select_any_answer(round_id).label("has_offline_answers"),
         sa.or_(select_any_issue(campaign_id), select_any_inquiry(campaign_id)).label("has_correspondence"),
@@ -213,7 +219,7 @@ def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Execut
 def _list_other_todos(
     session: Session, act: Actor, status: CampaignStatus, today: date
 ) -> Iterable[TodoItem]:
-    """Yield the other tasks: works lists, claims, comments, legal review, reservations, correspondence."""
+    """Yield the other tasks: claims, comments, legal review, reservations, correspondence."""
     [pending] = _query_pending(
         session,
         status.campaign.id,
@@ -222,20 +228,20 @@ def _list_other_todos(
     )
     can_change = status.issue is None and status.stage is not LetterStage.discarded
     if can_change:
-        yield from _list_works_todos(status, pending.lists)
+        yield from _list_claim_todos(status)
     if can_change and status.letter is not None and status.letter.latest is not None:
         yield from _list_discussion_todos(act, status.letter.id, pending.comments)
-    if act.may(Permission.comment_moderate) and (held_count := pending.holds):
+    if can_change and act.may(Permission.comment_moderate) and (held_count := pending.holds):
         yield _build_campaign_todo(
             status,
             msg_plural(
-                "%(n)s item is awaiting review by counsel.",
-                "%(n)s items are awaiting review by counsel.",
+                "%(n)s item is awaiting competition law review.",
+                "%(n)s items are awaiting competition law review.",
                 held_count,
             ),
             "drafting.wording",
             msg("View items awaiting review"),
-            Permission.wording_clear,
+            Permission.comment_moderate,
         )
     if can_change and status.round is not None and status.round.leads_to_letter:
         yield from _list_reservation_todos(session, act, status.round.id)
@@ -258,21 +264,8 @@ def _list_other_todos(
         yield from _list_supplement_todos(session, act, status)
 
 
-def _list_works_todos(status: CampaignStatus, list_count: int) -> Iterable[TodoItem]:
-    """Yield the tasks for the *list_count* works lists that await acceptance, and for ownership claims."""
-    if list_count:
-        review = _build_campaign_todo(
-            status,
-            msg_plural(
-                "%(n)s works list is waiting to be accepted.",
-                "%(n)s works lists are waiting to be accepted.",
-                list_count,
-            ),
-            "works.show",
-            msg("View works lists"),
-            Permission.works_accept,
-        )
-        yield replace(review, optional=True)
+def _list_claim_todos(status: CampaignStatus) -> Iterable[TodoItem]:
+    """Yield a task for the unresolved ownership claims."""
     if status.claims:
         yield _build_campaign_todo(
             status,
@@ -390,7 +383,7 @@ def _list_delivery_todos(session: Session, entry: IssueCorrespondence) -> Iterab
             reference=entry.issue.reference,
             address=entry.failures[-1].to_text,
         )
-        yield replace(send_todo, sentence=message)
+        yield replace(send_todo, sentence=message, urgent=True)
     elif entry.needs_sending or _needs_publishing(session, entry.issue):
         yield send_todo
 

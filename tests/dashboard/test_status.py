@@ -255,10 +255,10 @@ def test_failed_delivery_is_a_todo_until_a_later_one_succeeds(app_and_letter):
     assert list_todos(scenario) == []
 
 
-def test_lists_and_claims_are_no_longer_todos_after_issue(app_and_letter, monkeypatch):
+def test_holds_and_claims_are_no_longer_todos_after_issue(app_and_letter, monkeypatch):
     _app, issued = app_and_letter
     pending = SimpleNamespace(
-        lists=3, comments=0, holds=0, sign_on_requests=0, has_offline_answers=False, has_correspondence=False
+        comments=0, holds=1, sign_on_requests=0, has_offline_answers=False, has_correspondence=False
     )
     monkeypatch.setattr(todo, "_query_pending", lambda *_args: [pending])
     monkeypatch.setattr(progress.works, "count_open_claims", lambda *_args: 1)
@@ -268,8 +268,8 @@ def test_lists_and_claims_are_no_longer_todos_after_issue(app_and_letter, monkey
         drafting.create_letter, issued.scenario.staff, campaign_id=issued.scenario.campaign_id, brief=brief
     )
     assert list_todos(issued.scenario)[1:] == [
-        "3 works lists are waiting to be accepted.",
         "Ownership of 1 work is unresolved.",
+        "1 item is awaiting competition law review.",
     ]
 
 

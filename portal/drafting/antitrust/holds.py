@@ -24,7 +24,7 @@ from portal.drafting.antitrust.screening import (
     finding_from_json,
     screen_text,
 )
-from portal.drafting.models import WordingDecision, WordingHold
+from portal.drafting.models import Comment, Proposal, ProposalState, WordingDecision, WordingHold
 from portal.drafting.text.document import Document
 
 LETTER_KIND: Final = "letter"
@@ -192,6 +192,16 @@ def select_pending_count(campaign_id: str) -> sa.Select[int]:
     """Build a query that counts a campaign's pending holds. No access check."""
     return sa.select(sa.func.count()).where(
         WordingHold.campaign_id == campaign_id, WordingHold.decision.is_(None)
+    )
+
+
+def select_blocking_count(campaign_id: str, letter_id: str) -> sa.Select[int]:
+    """Build a query that counts the pending holds on a letter, its open proposals and its comments."""
+    proposals = sa.select(Proposal.id).filter_by(letter_id=letter_id, state=ProposalState.open)
+    comments = sa.select(Comment.id).filter_by(letter_id=letter_id, withdrawn_at=None)
+    held = WordingHold.thing_id
+    return select_pending_count(campaign_id).where(
+        sa.or_(held == letter_id, held.in_(proposals), held.in_(comments))
     )
 
 

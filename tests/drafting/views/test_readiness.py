@@ -69,7 +69,7 @@ def test_text_sent_to_counsel_blocks_publishing_until_cleared(app: Flask, scenar
     (hold,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
     holds_html = staff.get(f"/campaigns/{scenario.campaign_id}/wording").text
     assert "<mark>None of the Members will license</mark>" in holds_html
-    assert "item is awaiting review by counsel" in staff.get("/").text
+    assert "item is awaiting competition law review" in staff.get("/").text
     assert decide(staff, hold.id, clear="1", reason="") == 422
     assert decide(staff, hold.id, refuse="1", reason="A joint refusal.") == 303
     assert "A joint refusal." in staff.get(f"/drafts/{scenario.letter_id}/readiness").text
