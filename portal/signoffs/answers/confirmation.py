@@ -1,7 +1,8 @@
 """Record an answer from the signing page, unless the signer must first see what that page could not show.
 
 A form's ``earlier`` field names the company's earlier consents that its page took into account: their digest,
-or `UNSEEN` for a link without a code, which shows neither those nor the works list nor the job title.
+or `UNSEEN` for a link without a code, which shows neither those nor the works list, the job title or
+another person's name to print.
 """
 
 from __future__ import annotations
@@ -18,8 +19,14 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.signoffs import preconditions
-from portal.signoffs.answers.entry import get_printed_signer, parse_latin_name, wants_latin_name
-from portal.signoffs.answers.history import get_earlier_consents
+from portal.signoffs.answers.entry import (
+    get_printed_signer,
+    may_print_signer,
+    parse_latin_name,
+    parse_printed_person,
+    wants_latin_name,
+)
+from portal.signoffs.answers.history import get_earlier_consents, get_last_printed_person
 from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
 from portal.signoffs.answers.signing_page import may_have_signed
 from portal.signoffs.consents import narrow_consents
@@ -59,7 +66,7 @@ def check_link_answer(
     approves = answer["decision"] in APPROVALS
     if approves and not may_have_signed(view, is_supporter=link.for_supporter) and not title.strip():
         raise ValidationError([FieldError("title", msg("Enter your job title."))])
-    preconditions.validate_answer_content(
+    consents, _ = preconditions.validate_answer_content(
         session,
         view,
         preconditions.parse_decision(answer["decision"]),
@@ -68,6 +75,8 @@ def check_link_answer(
         answer["reservation"],
         member_id=link.member_id,
     )
+    naming = consents.naming if consents else None
+    parse_printed_person(view.frame, link.member_id, naming, answer.get("printed_person"))
     if approves and wants_latin_name(get_printed_signer(view.frame, link.member_id, link.name), view.subject):
         parse_latin_name(latin_name)
 
@@ -104,5 +113,12 @@ def _needs_confirmation(
         return True
     if earlier != UNSEEN:
         return False
+    # Another person's name is neither dropped nor put under a new text without the signer seeing it.
+    if (
+        answer.get("printed_person") is None
+        and may_print_signer(view.frame, member_id, answer["consents"]["naming"])
+        and get_last_printed_person(session, view.letter_id, member_id)
+    ):
+        return True
     submission = preconditions.get_current_submission(session, view.campaign_id, member_id)
     return not title or (submission.id is not None and not answer["shown"].submission)

@@ -7,7 +7,7 @@ page posts back their digest, and only what it displayed is recorded and printed
 from __future__ import annotations
 
 import unicodedata
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, Final
@@ -23,8 +23,10 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting.text.document import check_text
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
+from portal.lib.pdf.text.sequences import remove_joiners
 from portal.members import service as members
 from portal.members.names import get_letter_names
+from portal.members.registry.printing import check_printable
 from portal.signoffs.answers.history import get_last_latin_name
 from portal.signoffs.consents import Consents, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
@@ -32,6 +34,8 @@ from portal.signoffs.rounds.frame import list_issuer_ids
 
 MAX_LATIN_NAME: Final = 200
 """Maximum length of a signer's name in Latin script, in characters."""
+
+_MAX_PRINTED_TEXT: Final = 200
 
 ENTRY_CHANGED_MESSAGE: Final = msg(
     "The signer’s name or job title, or the company’s logo, has changed. Check the details again."
@@ -66,6 +70,11 @@ def get_signatory_style(frame: Mapping[str, Any]) -> str:
 
 def _prints_signer(frame: Mapping[str, Any], member_id: str) -> bool:
     return get_signatory_style(frame) == "signers" or member_id in list_issuer_ids(frame)
+
+
+def may_print_signer(frame: Mapping[str, Any], member_id: str, naming: str | None) -> bool:
+    """Return True if any edition prints a signer for a company that chose this *naming*."""
+    return naming in (Naming.public, Naming.addressee) and _prints_signer(frame, member_id)
 
 
 def _if_printable(text: str) -> str:
@@ -196,16 +205,50 @@ def add_latin_name(
     return {**printed, "signer": {**signer, "latin_name": name}} if name else printed
 
 
+def parse_printed_person(
+    frame: Mapping[str, Any], member_id: str, naming: str | None, entered: Mapping[str, str] | None
+) -> dict[str, Any]:
+    """Return the keys of a sign-off's ``printed`` that name someone other than the person who answers.
+
+    *entered* has ``printed_name``, ``printed_title`` and optionally ``printed_latin_name``. The result is
+    empty if they are, or if the letter would print no signer with this *naming*. Raises `ValidationError`.
+    """
+    texts = {key: " ".join(text.split()) for key, text in (entered or {}).items() if text.strip()}
+    if not texts or not may_print_signer(frame, member_id, naming):
+        return {}
+    if errors := list(_check_printed_person(texts)):
+        raise ValidationError(errors)
+    signer = {"name": texts["printed_name"], "title": {"und": texts["printed_title"]}}
+    if "printed_latin_name" in texts and _has_other_script(texts["printed_name"]):
+        signer["latin_name"] = parse_latin_name(texts["printed_latin_name"])
+    return {"signer": signer, "is_other_person": True}
+
+
+def _check_printed_person(texts: Mapping[str, str]) -> Iterator[FieldError]:
+    for key in sorted({"printed_name", "printed_title"} - texts.keys())[:1]:
+        yield FieldError(key, msg("To print another person’s name, enter both their name and job title."))
+    for key, text in texts.items():
+        # Joiners that are part of a spelling are allowed, but count towards the length.
+        visible = remove_joiners(text) if len(text) <= _MAX_PRINTED_TEXT else text
+        if message := check_text(visible, _MAX_PRINTED_TEXT) or check_printable(text):
+            yield FieldError(key, message)
+        elif not _if_printable(text) or (key == "printed_latin_name" and _has_other_script(text)):
+            yield FieldError(key, msg("Write “%(text)s” in Latin letters.", text=text))
+
+
 def describe_signer(signoff: SignoffView, frame: Mapping[str, Any], zone: str) -> dict[str, Any] | None:
     """Return the record's ``name``, ``title``, ``date`` (in *zone*) and any ``latin_name``, or None.
 
-    For an offline answer, these are the person who gave it and the day on which they did.
+    For an offline answer, these are the person who gave it, unless they named another, and that day.
     """
     signer, at = signoff.printed_entry.get("signer"), signoff.at
     is_named = signoff.consents is not None and signoff.consents.naming is not Naming.unnamed
     if (recorded := signoff.recorded) and is_named and _prints_signer(frame, signoff.member_id):
         person, at = recorded["said_by"], datetime.fromisoformat(recorded["said_at"])
-        signer = {"name": _if_printable(person["name"]), "title": _clean_title({"und": person["office"]})}
+        signer = signer or {
+            "name": _if_printable(person["name"]),
+            "title": _clean_title({"und": person["office"]}),
+        }
     if not signer or not signer["name"]:
         return None
     return {**signer, "date": at.astimezone(ZoneInfo(zone)).date().isoformat()}

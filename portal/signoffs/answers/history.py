@@ -15,6 +15,7 @@ from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import APPROVALS, Round, Signoff
+from portal.signoffs.receipts.document import get_printed_person
 from portal.signoffs.rounds.queries import get_revision_by_digest
 
 
@@ -65,3 +66,10 @@ def get_last_latin_name(session: Session, letter_id: str, member_id: str, signer
         row.act.get("printed", {}).get("signer") for row in _query_newest_first(session, letter_id, member_id)
     )
     return next((entry.get("latin_name", "") for entry in signers if entry and entry["name"] == signer), "")
+
+
+def get_last_printed_person(session: Session, letter_id: str, member_id: str) -> dict[str, str]:
+    """Return `get_printed_person` for the member's last signature of the letter that was not voided."""
+    rows = _query_newest_first(session, letter_id, member_id)
+    voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
+    return next((get_printed_person(row.act) for row in rows if row.consents and row.id not in voided), {})

@@ -23,7 +23,7 @@ from portal.core.permissions import Permission, Role
 from portal.drafting import read_confirmations
 from portal.signoffs import emails, tally
 from portal.signoffs.answers import merged_entries, preparation
-from portal.signoffs.answers.entry import add_latin_name, confirm_entry
+from portal.signoffs.answers.entry import add_latin_name, confirm_entry, parse_printed_person
 from portal.signoffs.answers.narrowing import narrow_signoff_rows
 from portal.signoffs.consents import Consents, fit_consents, parse_consents
 from portal.signoffs.dto import ReceiptView, RollLine, RoundView, SignoffView
@@ -96,6 +96,7 @@ def submit_signoff(
     reservation: Mapping[str, str] | None = None,
     entry: str = "",
     latin_name: str | None = None,
+    printed_person: Mapping[str, str] | None = None,
 ) -> ReceiptView:
     """Record the member's sign-off, superseding any earlier one, and return the receipt.
 
@@ -104,7 +105,8 @@ def submit_signoff(
     applies to approvals, *reservation* (``section_id``, ``text``) to an approval with a reservation, and
     *reason* to a decline. *entry* is the digest of the displayed `PrintedEntry`; without it, the letter
     prints no signer or logo for the member, unless that is a joint issuer. *latin_name* is the signer's name
-    in Latin script; None keeps the one that the signer gave before.
+    in Latin script; None keeps the one that the signer gave before. *printed_person* is printed instead of
+    the signer: see `parse_printed_person`.
 
     Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
     or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
@@ -116,10 +118,14 @@ def submit_signoff(
     row = db.lock_row_shared(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
     decision = parse_decision(decision)
+    fitted = fit_consents(consents or {}, row.frame["addressee"])
+    naming = fitted.get("naming") if decision in APPROVALS else None
+    other = parse_printed_person(row.frame, line.member_id, naming, printed_person)
     receipt = find_receipt_by_key(session, line, key)
     if receipt is not None:
-        fitted = fit_consents(consents or {}, row.frame["addressee"])
-        _require_same_answer(receipt.signoff, decision, fitted, reason, reservation)
+        _require_same_answer(
+            receipt.signoff, decision, fitted, reason, reservation, None if printed_person is None else other
+        )
         return receipt
     authority = require_live_seat(session, act, Permission.signoff_place, binding=decision in APPROVALS)
     view = build_round_view(session, row)
@@ -144,7 +150,7 @@ def submit_signoff(
         reason=reason if decision is Decision.decline else "",  # It may be left over from another choice.
         reservation=objection,
         authority=authority,
-        evidence={"prepared": prepared, "printed": printed},
+        evidence={"prepared": prepared, "printed": {**(printed or {}), **other} or None},
         is_confirmed=True,
     )
     return record_signoff(session, act, new)
@@ -175,6 +181,7 @@ def _require_same_answer(
     consents: Mapping[str, Any] | None,
     reason: str,
     reservation: Mapping[str, str] | None,
+    printed: Mapping[str, Any] | None,
 ) -> None:
     """Raise `StaleDataError` if a resubmitted form differs from the answer it already recorded."""
     objection = None
@@ -189,7 +196,8 @@ def _require_same_answer(
     original = preparation.serialize_answer(
         recorded.decision, recorded.consents, recorded.act["reason"], recorded.act["reservation"]
     )
-    if resubmitted != original:
+    person = receipt_document.get_printed_person(recorded.act if printed is None else {"printed": printed})
+    if resubmitted != original or person != receipt_document.get_printed_person(recorded.act):
         raise StaleDataError(
             msg(
                 "This form has already been submitted with a different answer. To change your company’s "

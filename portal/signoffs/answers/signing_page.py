@@ -23,7 +23,7 @@ from portal.members.names import describe_list_position
 from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry, wants_latin_name
-from portal.signoffs.answers.history import get_earlier_consents, get_last_latin_name
+from portal.signoffs.answers.history import get_earlier_consents, get_last_latin_name, get_last_printed_person
 from portal.signoffs.answers.preparation import (
     PreparedAnswerView,
     get_latest_prepared_answer,
@@ -52,7 +52,8 @@ class CompanyData:
 
     ``listed`` counts the submission's works by listing choice. ``behalf`` is the coalition paragraph.
     ``latin_name`` is the one that the user gave when last signing this letter. ``marked`` holds the titles
-    of the works that the annex would count as appearing in a published list.
+    of the works that the annex would count as appearing in a published list. ``printed_person`` comes from
+    `get_last_printed_person`.
     """
 
     ballot: service.MemberBallot
@@ -63,6 +64,7 @@ class CompanyData:
     behalf: Mapping[str, str]
     latin_name: str = ""
     marked: Sequence[str] = ()
+    printed_person: Mapping[str, str] | None = None
 
 
 @dataclass(frozen=True)
@@ -146,6 +148,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             position=describe_list_position(line, view.frame["order"]),
             behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),
             latin_name=get_last_latin_name(session, view.letter_id, line.member_id, entry.signer),
+            printed_person=get_last_printed_person(session, view.letter_id, line.member_id),
             marked=list_marked_titles(session, view, submission) if submission and is_open else (),
         ),
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,

@@ -24,6 +24,7 @@ from portal.core.permissions import Permission
 from portal.core.statements import is_statement
 from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.consents import fit_consents, narrow_consents
+from portal.signoffs.forms.printed_person import PrintedPersonFields
 from portal.signoffs.models import APPROVALS, CloseCode, Decision, RoundState, Visibility
 from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding
 from portal.signoffs.receipts.labels import ANSWER_LABELS
@@ -79,7 +80,7 @@ def restrict_consent_choices(form: Form, frame: Mapping[str, Any], member_id: st
             form.naming.data = "public"
 
 
-class SignoffForm(StepUpForm):
+class SignoffForm(StepUpForm, PrintedPersonFields):
     """A member's decision and consents. Hidden fields hold the digests of the displayed content."""
 
     permission = Permission.signoff_place
@@ -161,9 +162,16 @@ class SignoffForm(StepUpForm):
         return self.latin_name.data or (None if self.earlier.data == UNSEEN else self.latin_name.data)
 
     @property
+    def entered_person(self) -> dict[str, str] | None:
+        """`printed_person`, or None if it is empty on a page that could not show an earlier one."""
+        is_unseen = self.earlier.data == UNSEEN or self.printed_name.data is None
+        return None if is_unseen and not any(self.printed_person.values()) else self.printed_person
+
+    @property
     def typed_answer(self) -> list[tuple[str, str]]:
         """The labels and values of what was entered, as far as it applies to the selected decision."""
         fields = [self.decision, *([self.naming] if self.approves else []), self.title, self.latin_name]
+        fields += [self[name] for name in self.printed_person if self.approves]
         if self.decision.data == Decision.approve_with_reservation:
             fields.append(self.reservation)
         if self.decision.data == Decision.decline:

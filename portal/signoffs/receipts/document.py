@@ -48,6 +48,18 @@ def is_sign_on(act: Mapping[str, Any]) -> bool:
     return "accepted_at" in (act["evidence"].get("signature_request") or {})
 
 
+def get_printed_person(act: Mapping[str, Any]) -> dict[str, str]:
+    """Return whom an evidence document prints instead of the signer, if anyone, by form field."""
+    printed = act.get("printed") or {}
+    if not printed.get("is_other_person"):
+        return {}
+    return {
+        "printed_name": printed["signer"]["name"],
+        "printed_latin_name": printed["signer"].get("latin_name", ""),
+        "printed_title": printed["signer"]["title"]["und"],
+    }
+
+
 def build_signoff_binding(round_id: str, shown: DisplayedDigests) -> str:
     """Return the step-up binding for a sign-off: the round and all displayed digests."""
     return step_up_binding(round_id, *shown.as_json().values())
@@ -124,6 +136,7 @@ def build_signoff_document(
     - *recorded*: the provenance of an offline answer. Omitted for direct answers.
     - *after_number*: marks a withdrawal from a letter that already has its number. Omitted if false.
     - *printed*: the signer or logo that was displayed for printing in the letter. Omitted if there is none.
+      It has ``is_other_person`` if that signer did not act, but was named by the person who did.
     - *voided*: the id and digest of the approval that staff void with this withdrawal. Otherwise omitted.
     """
     document = {

@@ -129,6 +129,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
             key=form.key.data or "",
             entry=form.entry.data or "",
             latin_name=form.entered_latin_name,
+            printed_person=form.entered_person,
             **form.answer(),
         )
     except PortalError as error:
@@ -162,9 +163,9 @@ def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturn
     assert page.own is not None
     previous = page.own.context.last_consents
     narrowed = form.narrow_consents(previous) if form.earlier.data != digest_earlier(previous) else []
-    form.earlier.data = digest_earlier(previous)
     _prefill_title(page, form)
     _prepare_form(page, form)
+    form.earlier.data = digest_earlier(previous)  # Only now: `_prepare_form` fills in what was unseen.
     unsent_answers.save_answer(page, form)  # "View list" opens a tab that leads back to the signing page.
     return render_template(
         "signoffs/sign_confirm.html",
@@ -244,7 +245,7 @@ def _prefill_title(page: SigningPage, form: SignoffForm) -> None:
 
 
 def _prepare_form(page: SigningPage, form: SignoffForm) -> None:
-    """Offer only the choices that the company has, and the name in Latin script that the user gave before."""
+    """Offer only the choices that the company has, and the names to print that were given before."""
     restrict_consent_choices(form, page.round.frame, page.line.member_id)
     if page.line.is_supporter:
         form.decision.choices = [
@@ -252,6 +253,9 @@ def _prepare_form(page: SigningPage, form: SignoffForm) -> None:
         ]
     if page.own and form.entered_latin_name is None:
         form.latin_name.data = page.own.latin_name
+    if page.own and form.entered_person is None:
+        for name, value in (page.own.printed_person or {}).items():
+            form[name].data = value
 
 
 def _refresh_digests(page: SigningPage, form: SignoffForm) -> tuple[FieldError, ...]:

@@ -34,6 +34,7 @@ def save_answer(page: SigningPage, form: SignoffForm) -> bool:
     values = {name: form[name].data for name in names if form[name].data not in (None, "")}
     if not form.naming.data:  # Untouched defaults must not replace the company's earlier choices.
         values = {name: value for name, value in values.items() if value != _DEFAULTS.get(name)}
+    values |= form.entered_person or {}  # Empty values too, so that a cleared name stays cleared.
     answer = {"for": _identify(page), "earlier": form.earlier.data, "values": values}
     change = {UNSENT_ANSWERS_KEY: _load() | {page.line.member_id: answer}}
     serializer = SecureCookieSessionInterface().get_signing_serializer(current_app)
