@@ -235,6 +235,7 @@ class Submission(Base):
     count: Mapped[int] = mapped_column(comment="number of rows")
     submitted_at: Mapped[datetime] = mapped_column(Instant)
     submitted_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    by_staff: Mapped[bool | None] = mapped_column(comment="true if staff provided it for the member")
 
     __table_args__ = (sa.UniqueConstraint("campaign_id", "member_id", "number"),)
 
