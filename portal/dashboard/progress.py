@@ -100,6 +100,8 @@ class CampaignStatus:
     """Set while the letter is out for comments."""
     is_finished: bool = field(default=False, kw_only=True)
     """Whether the round is open but about to close automatically, so that an officer can countersign."""
+    needs_decision: bool = field(default=False, kw_only=True)
+    """Whether staff must extend or end the round, even if the worker has yet to pause it."""
 
     @property
     def stage(self) -> LetterStage:
@@ -283,7 +285,14 @@ def get_letter_status(
         objections_until=tally.get_objection_deadline(session, round_, act.at) if round_ else None,
         circulation=_find_circulation(session, letter, db.first_or_none(rounds)) if letter else None,
         is_finished=round_ is not None and has_all_answers and is_finished(session, round_, act.at),
+        needs_decision=bool(round_ and verdict and _needs_decision(round_, verdict, act.at)),
     )
+
+
+def _needs_decision(round_: signoffs.RoundView, verdict: Verdict, at: datetime) -> bool:
+    if round_.state != "open" or round_.superseded or round_.decision_due is None:
+        return False
+    return round_.deadline <= at < round_.decision_due and (round_.is_paused or not verdict.reached)
 
 
 def _find_circulation(

@@ -169,6 +169,9 @@ def get_next_step(board: CampaignStatus) -> TodoItem | None:
 def _get_signing_step(status: CampaignStatus, round_: signoffs.RoundView) -> TodoItem | None:
     """Return the next step for a letter that has been sent: close signing, countersign or issue."""
     values = {"round_id": round_.id}
+    if status.needs_decision:
+        message, label = msg("The deadline has passed. Extend it or end signing."), msg("View status")
+        return TodoItem(message, "signoffs.show", values, label, Permission.round_change, urgent=True)
     if status.stage is LetterStage.signing:
         if not (
             status.verdict

@@ -59,6 +59,8 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "signoffs/supporter_dropped": msg("Supporter’s signature lapsed"),
     "signoffs/sign_on_lapsed": msg("Request to sign lapsed"),
     "signoffs/quorum_reached": msg("Quorum met"),
+    "signoffs/deadline_near": msg("Deadline approaching"),
+    "signoffs/deadline_missed": msg("The deadline has passed"),
     "signoffs/quorum_missed": msg("Quorum not met"),
     "signoffs/opened": msg("Signature request (to account holders)"),
     "recovered": msg("System restored from a backup"),

@@ -65,6 +65,7 @@ def send_demo_letter(at: datetime) -> str:
             for slug, (name, email) in people.items()
         ],
         rule="unanimity",
+        pause_at_deadline=True,
         deadline=(at + timedelta(days=14)).replace(hour=8, minute=0, second=0, microsecond=0),
         message="This is the letter that we discussed at the last meeting. It takes a minute to sign.",
     )

@@ -144,7 +144,7 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         *(_build_new_line(match, country) for match in matches if match.member is None),
     )
     rounds = list_letter_rounds(session, letter_id)
-    open_round = next((view for view in rounds if view.accepts_answers(act.at)), None)
+    open_round = next((view for view in rounds if view.accepts_answers(act.at) or view.is_paused), None)
     return Review(
         letter,
         _load_document(session, act, letter),

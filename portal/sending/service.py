@@ -88,6 +88,7 @@ def send_for_signature(
     order_rule: str | None = None,
     issuers: Collection[str] | None = None,
     accept_typed_signatories: bool = True,
+    pause_at_deadline: bool = False,
 ) -> signoffs.RoundView:
     """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
 
@@ -101,7 +102,8 @@ def send_for_signature(
     on. *strict* raises the campaign to Strict assurance, where *about* is what the step-up proof is bound to.
     *seen* is the `Review.digest` that was displayed. *letter_options*, if given, and *order_rule* are saved
     in the campaign first. So are *issuers*, the keys of the joint issuers, which must sign besides *rule*;
-    None keeps those that are marked already. See `open_round` for *accept_typed_signatories*.
+    None keeps those that are marked already. See `open_round` for *accept_typed_signatories* and
+    *pause_at_deadline*.
 
     Raises `ValidationError`, `StaleDataError` if *seen* is out of date, and `Conflict` if a readiness check
     fails or the letter was already sent on other terms.
@@ -133,6 +135,7 @@ def send_for_signature(
         terms=terms,
         seal=seal,
         accept_typed_signatories=accept_typed_signatories,
+        pause_at_deadline=pause_at_deadline,
     )
     _request_signatures(session, act, view, review.matches, member_ids, message=message, about=about)
     _notify_others(session, act, review, view, note)
@@ -150,6 +153,7 @@ def _open_round(
     terms: signoffs.RoundTerms,
     seal: SealFacts | None,
     accept_typed_signatories: bool,
+    pause_at_deadline: bool,
 ) -> signoffs.RoundView:
     """Open the reviewed round without emailing anyone. *member_ids* are the signers', by `Match.key`."""
     other_ids = {line.member_id: line.member_id for line in review.members_without_signer}
@@ -164,6 +168,7 @@ def _open_round(
         seal=seal,
         only={*member_ids.values(), *other_ids},
         notify=False,
+        pause_at_deadline=pause_at_deadline,
         accept_typed_signatories=accept_typed_signatories,
     )
 

@@ -228,6 +228,10 @@ class RoundView:
     frozen_at: datetime | None
     superseded: bool
     countersigning: CountersigningView | None
+    decision_due: datetime | None = None
+    """Until when staff can extend a missed deadline. None if the round lapses at its deadline."""
+    is_paused: bool = False
+    """Whether the round missed its deadline, and stays open only for staff to extend or end it."""
 
     @property
     def chosen_rule(self) -> Mapping[str, Any]:
@@ -264,7 +268,9 @@ class RoundView:
 
     def accepts_answers(self, at: datetime) -> bool:
         """Return True if the round accepts answers at this time."""
-        return self.state is RoundState.open and at < self.deadline and not self.superseded
+        return (
+            self.state is RoundState.open and at < self.deadline and not (self.superseded or self.is_paused)
+        )
 
     @property
     def can_resolve_reservations(self) -> bool:

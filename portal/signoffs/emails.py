@@ -180,5 +180,6 @@ def build_round_context(round_: RoundView) -> dict[str, Any]:
         "revision": round_.revision_number,
         "revision_digest": round_.revision_digest,
         "deadline": format_evidence_time(round_.deadline),
+        "is_paused": round_.is_paused,
         "original": round_.frame.get("supplements"),
     }

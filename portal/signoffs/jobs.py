@@ -8,7 +8,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.signoffs.requests import dispatch
-from portal.signoffs.rounds import closing, progress, reminders
+from portal.signoffs.rounds import closing, deadline_warning, progress, reminders
 from portal.signoffs.schedule import confirmation
 from portal.works import service as works
 
@@ -38,6 +38,15 @@ def register_jobs(jobs: JobRegistry) -> None:
         every=timedelta(minutes=10),
         run=lambda act: reminders.send_due_reminders(act) > 0,
         due=lambda act: bool(db.read(reminders.list_rounds_to_remind, act)),
+    )
+    jobs.add_periodic(
+        Lane.slow,
+        "signoffs.warn",
+        every=timedelta(minutes=10),
+        run=deadline_warning.send_warnings,
+        due=throttle_check(
+            timedelta(minutes=10), lambda act: bool(db.read(deadline_warning.list_rounds_to_warn, act))
+        ),
     )
     jobs.add_periodic(
         Lane.slow,

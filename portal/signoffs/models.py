@@ -127,6 +127,15 @@ class Round(Base):
     deadline: Mapped[datetime] = mapped_column(
         Instant, comment="answers are not accepted at or after this time"
     )
+    decision_days: Mapped[int | None] = mapped_column(
+        comment="days to extend a missed deadline; null: it lapses at once"
+    )
+    paused_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="set if the current deadline was missed"
+    )
+    warned_deadline: Mapped[datetime | None] = mapped_column(
+        Instant, comment="the last one that staff were warned of"
+    )
     state: Mapped[RoundState] = mapped_column(enum_type(RoundState, "round_state"))
     opened_at: Mapped[datetime] = mapped_column(Instant)
     opened_by: Mapped[str | None] = mapped_column(
@@ -433,6 +442,9 @@ append_only(
     but=(
         "deadline",
         "extended_roll_digest",
+        "decision_days",
+        "paused_at",
+        "warned_deadline",
         "visibility",
         "state",
         "closed_at",

@@ -45,6 +45,8 @@ class WithdrawalEffect(StrEnum):
 
     undoes = "undoes"
     """The round is open: the member counts as unanswered and can answer again."""
+    paused = "paused"
+    """The round missed its deadline: the member can answer again only if staff extend it."""
     final = "final"
     """The round is closed: the member cannot rejoin the letter."""
     idle = "idle"
@@ -107,6 +109,8 @@ def require_open(view: RoundView, act: Actor) -> None:
     """Raise `Conflict` if the round no longer accepts answers, or `StaleDataError` if superseded."""
     if view.superseded and view.state is RoundState.open:
         raise StaleDataError(msg("Signing has ended because a newer revision was published."))
+    if view.is_paused:
+        raise Conflict(msg("The deadline has passed. Answers will be accepted again if it is extended."))
     if not view.accepts_answers(act.at):
         raise Conflict(CLOSED_MESSAGE)
 
@@ -133,6 +137,8 @@ def get_withdrawal_effect(view: RoundView, at: datetime) -> WithdrawalEffect:
         return WithdrawalEffect.registered
     if view.accepts_answers(at):
         return WithdrawalEffect.undoes
+    if view.is_paused:
+        return WithdrawalEffect.paused
     return WithdrawalEffect.final if view.leads_to_letter else WithdrawalEffect.idle
 
 

@@ -91,6 +91,10 @@ class Round(ResponseModel):
     visibility: signoffs.Visibility
     opened_at: datetime
     deadline: datetime
+    is_paused: Annotated[
+        bool,
+        Field(description="Whether it missed its deadline and is open only to be extended or ended."),
+    ]
     closed_at: datetime | None
     close_reason: str | None
     countersigning: Annotated[

@@ -280,7 +280,9 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
     return {
         **task,
         "href": url_for("signoffs.show", round_id=ballot.round.id),
-        "text": msg("Signing has closed."),
+        "text": msg("The deadline has passed. Answers will be accepted again if it is extended.")
+        if ballot.round.is_paused
+        else msg("Signing has closed."),
     }
 
 

@@ -73,6 +73,7 @@ def build_vote_summary(
         "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
         **_summarize_history(session, act, frozen.campaign_id, languages),
         **_summarize_procedure(session, frozen),
+        **_summarize_extensions(session, frozen.round_id),
         **_summarize_voided(session, frozen.round_id, languages[0]),
     }
 
@@ -82,6 +83,15 @@ def _summarize_deferred(session: Session, round_id: str, language: str) -> dict[
     evidence = [[msg("Answer").render(language), msg("Left for the next supplement").render(language)]]
     answers = tally.get_latest_answers_for(session, round_id, get_deferrals(session, round_id))
     return {key: {"digest": signoff.digest, "evidence": evidence} for key, signoff in answers.items()}
+
+
+def _summarize_extensions(session: Session, round_id: str) -> dict[str, Any]:
+    """Return the deadline's ``extensions``, if any: from ``earlier`` to ``later``, made ``at``."""
+    extensions = [
+        {"earlier": _format_utc(item.earlier), "later": _format_utc(item.later), "at": _format_utc(item.at)}
+        for item in signoffs.get_deadline_extensions(session, [round_id]).get(round_id, ())
+    ]
+    return {"extensions": extensions} if extensions else {}
 
 
 def _summarize_voided(session: Session, round_id: str, language: str) -> dict[str, Any]:

@@ -360,13 +360,21 @@ KINDS: Mapping[str, Mapping[str, str]] = {
     "other": {"en": "Other", "ja": "その他"},
 }
 
+_LAYOUT_7_WORDS: Mapping[str, Mapping[str, str]] = {
+    "extended": {"en": "Deadline extended", "ja": "回答期限の延長"},
+    "extended_value": {
+        "en": "Previous deadline: {earlier}\nNew deadline: {later}\nExtended on: {at}",
+        "ja": "延長前の期限：{earlier}\n延長後の期限：{later}\n延長日時：{at}",
+    },
+}
+
 
 def label(key: str, language: str, /, **values: object) -> str:
     """Return the label for *key* in *language*, falling back to English, formatted with *values*.
 
     Raise `KeyError` for an unknown key.
     """
-    texts = WORDS.get(key) or LAYOUT_5_WORDS.get(key) or _LAYOUT_6_WORDS[key]
+    texts = WORDS.get(key) or LAYOUT_5_WORDS.get(key) or _LAYOUT_6_WORDS.get(key) or _LAYOUT_7_WORDS[key]
     text = texts.get(language, texts["en"])
     return text.format(**values) if values else text
 

@@ -235,6 +235,8 @@ def _submit(
         act,
         seal=get_hooks().describe_seal(act.at),
         accept_typed_signatories=bool(form.accept_typed_signatories.data),
+        # Only the page posts this field, so a program's round still lapses at its deadline.
+        pause_at_deadline="pause_at_deadline" in request.form,
         **arguments,
     )
     return flash_and_redirect(msg("Letter sent for signature."), "signoffs.show", round_id=round_.id)

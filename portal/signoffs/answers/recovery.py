@@ -32,7 +32,9 @@ def resume_open_rounds(session: Session, act: Actor, *, backup_at: datetime) -> 
     """
     require_permission(act, Permission.round_change)
     session.execute(sa.update(SignatureRequest).values(code_hash=None))
-    query = sa.select(Round).where(Round.state == RoundState.open, Round.deadline > backup_at)
+    # A paused round may have lost withdrawals too, or its extension.
+    could_change = sa.or_(Round.deadline > backup_at, Round.paused_at.is_not(None))
+    query = sa.select(Round).where(Round.state == RoundState.open, could_change)
     rows = [row for row in session.scalars(query).all() if not build_round_view(session, row).superseded]
     for row in rows:
         if row.deadline < act.at + CHECKING_PERIOD:

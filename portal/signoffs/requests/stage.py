@@ -54,6 +54,8 @@ class Stage:
     @property
     def closed_message(self) -> LazyMessage:
         """The error for an action that needs the stage to be open."""
+        if self.round and self.round.is_paused:
+            return msg("The deadline has passed. Answers will be accepted again if it is extended.")
         if self.round:
             return msg("Signing has closed, so answers are no longer accepted.")
         return msg("This draft is no longer open for comments.")

@@ -40,6 +40,7 @@ from portal.signoffs.models import (
 from portal.signoffs.offline.queries import require_no_pending_withdrawal
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.quorum.evaluation import Verdict
+from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds import deferral, progress
 from portal.signoffs.rounds.queries import (
     build_round_view,
@@ -68,7 +69,7 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     view = build_round_view(session, row)
     if row.state is RoundState.carried:
         return view  # A repeated request, or the deadline closed the round first.
-    if act.at >= row.deadline or view.superseded:
+    if act.at >= row.deadline or view.superseded or view.is_paused:
         return _close_if_due(session, act, row)
     _require_objection_period_over(session, act, view)
     verdict = tally.get_verdict(session, round_id, act.at)
@@ -84,6 +85,21 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
             msg("Outstanding answers could change the result. Wait until they arrive or the deadline passes.")
         )
     return _mark_carried(session, act, row)
+
+
+def end_paused_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
+    """Let a round that missed its deadline lapse now, and email the members. Idempotent.
+
+    Raises `Conflict` if the deadline has been extended meanwhile.
+    """
+    require_permission(act, Permission.round_close)
+    row = db.lock_row(session, Round, round_id)
+    drafting.lock_letter(session, row.letter_id)
+    if build_round_view(session, row).accepts_answers(act.at):
+        raise Conflict(
+            msg("Another user has changed the deadline. Check the new deadline before you continue.")
+        )
+    return _close_if_due(session, act, row, may_pause=False)
 
 
 def _require_objection_period_over(session: Session, act: Actor, view: RoundView) -> None:
@@ -109,6 +125,8 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
 
 def close_round_if_due(session: Session, act: Actor, round_id: str, *, notify: bool = True) -> RoundView:
     """Close a round whose deadline has passed: as carried if the quorum is met, otherwise as lapsed.
+
+    A round with a `RoundView.decision_due` is paused until then instead of lapsing.
 
     Regardless of the deadline, a superseded round is cancelled and a finished one (`progress.is_finished`)
     is carried. Any other round is left unchanged. Without *notify*, the caller tells the members about a
@@ -139,7 +157,9 @@ def close_if_finished(session: Session, act: Actor, *, round_id: str) -> None:
         _mark_carried(session, system_actor(act.at, act.language), row, officer=act)
 
 
-def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = True) -> RoundView:
+def _close_if_due(
+    session: Session, act: Actor, row: Round, *, notify: bool = True, may_pause: bool = True
+) -> RoundView:
     view = build_round_view(session, row)
     if row.state is not RoundState.open:
         return view
@@ -149,8 +169,37 @@ def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = Tr
         return _mark_cancelled(session, act, row, code, notify=notify)
     if act.at < row.deadline and not progress.is_finished(session, view, act.at):
         return view
-    if tally.get_verdict(session, row.id, act.at).reached:
+    # The count at the deadline is final: a decline that is withdrawn during the pause cannot carry the round.
+    if not view.is_paused and tally.get_verdict(session, row.id, act.at).reached:
         return _mark_carried(session, act, row)
+    if may_pause and view.decision_due and act.at < view.decision_due:
+        return view if view.is_paused else _mark_paused(session, act, row, view.decision_due)
+    return _mark_lapsed(session, act, row)
+
+
+def _mark_paused(session: Session, act: Actor, row: Round, until: datetime) -> RoundView:
+    """Ask staff to extend or end the round. Members are not emailed."""
+    row.paused_at = act.at
+    session.flush()
+    view = build_round_view(session, row)
+    facts = {
+        "tally": tally.get_tally(session, row.id, act.at).as_json(),
+        "until": format_evidence_time(until),
+    }
+    log.append(session, act, "signoffs:round:paused", row.id, facts)
+    emails.notify_staff(
+        session,
+        act,
+        template="signoffs/deadline_missed",
+        round_=view,
+        roles=(Role.case_manager,),
+        about=str(row.deadline.timestamp()),
+        context=facts,
+    )
+    return view
+
+
+def _mark_lapsed(session: Session, act: Actor, row: Round) -> RoundView:
     _set_closed_state(row, act, RoundState.lapsed)
     session.flush()
     take_snapshot(session, act, row, SnapshotEvent.closed)
@@ -264,15 +313,17 @@ def _set_closed_state(row: Round, act: Actor, state: RoundState) -> None:
 
 
 def list_due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
-    """Return the ids of the open rounds that `close_round_if_due` would close now."""
+    """Return the ids of the open rounds that `close_round_if_due` would close or pause now."""
     require_permission(act, Permission.round_close)
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open).order_by(Round.deadline))
     views = (build_round_view(session, row) for row in rows.all())
-    return tuple(
-        view.id
-        for view in views
-        if not view.accepts_answers(act.at) or progress.is_finished(session, view, act.at)
-    )
+    return tuple(view.id for view in views if _is_due(session, view, act.at))
+
+
+def _is_due(session: Session, view: RoundView, at: datetime) -> bool:
+    if view.is_paused and view.decision_due:
+        return at >= view.decision_due
+    return not view.accepts_answers(at) or progress.is_finished(session, view, at)
 
 
 def close_due_rounds(act: Actor) -> int:

@@ -25,6 +25,7 @@ from portal.signoffs.dto import DeadlineExtension, RoundView
 from portal.signoffs.models import DeadlineChange, Round, RoundState, Visibility
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.receipts.document import format_evidence_time
+from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_roll_member_ids
 
 VISIBILITY_ORDER: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
@@ -38,6 +39,7 @@ def extend_round(
 
     *deadline* must be timezone-aware. *shown* is the deadline that was displayed. The round's lock prevents a
     race condition with the worker, which either closes the round first or sees the new deadline.
+    A paused round resumes with its answers, although its deadline has passed.
 
     Raises `Conflict` if the deadline has passed or the round has ended, `StaleDataError` if someone else has
     changed the deadline, and `ValidationError` if the new deadline is not later or the reason is missing.
@@ -45,13 +47,15 @@ def extend_round(
     require_permission(act, Permission.round_change)
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
+    if row.decision_days:
+        close_if_past_deadline(session, act, row)
     _require_running(build_round_view(session, row), act)
     if shown != row.deadline:
         raise StaleDataError(
             msg("Another user has changed the deadline. Check the new deadline before you continue.")
         )
     deadline, reason = deadline.astimezone(UTC), reason.strip()
-    _validate_extension(row.deadline, deadline, reason)
+    _validate_extension(row.deadline, deadline, reason, act.at)
     require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason)
     change = store_extension(session, act, row, deadline, reason, person_id=act.person_id)
     view = build_round_view(session, row)
@@ -81,7 +85,7 @@ def store_extension(
         person_id=person_id,
     )
     session.add(change)
-    row.deadline = deadline
+    row.deadline, row.paused_at = deadline, None
     session.flush()
     log.append(session, act, "signoffs:round:extended", row.id, {"deadline": format_evidence_time(deadline)})
     return change
@@ -90,7 +94,7 @@ def store_extension(
 def _require_running(view: RoundView, act: Actor) -> None:
     if view.state is not RoundState.open:
         raise Conflict(msg("Signing has ended."))
-    if act.at >= view.deadline:
+    if act.at >= view.deadline and not view.is_paused:
         raise Conflict(
             msg("The deadline has passed and cannot be extended. Send the letter for signature again.")
         )
@@ -98,10 +102,12 @@ def _require_running(view: RoundView, act: Actor) -> None:
         raise Conflict(msg("Signing has ended because a newer revision was published."))
 
 
-def _validate_extension(current: datetime, requested: datetime, reason: str) -> None:
+def _validate_extension(current: datetime, requested: datetime, reason: str, now: datetime) -> None:
     problems = []
     if requested <= current:
         problems.append(FieldError("deadline", msg("Enter a deadline later than the current one.")))
+    elif requested <= now:
+        problems.append(FieldError("deadline", msg("Enter a date and time in the future.")))
     if not reason or len(reason) > MAX_REASON:
         problems.append(
             FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))

@@ -57,6 +57,7 @@ from portal.signoffs.rounds.roll import (
 from portal.signoffs.sign_on.lifecycle import lapse_requests
 
 MAX_OFFICERS: Final = 20
+_DECISION_DAYS: Final = 14
 
 STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
     "revision": msg("A newer revision has been published. Review it first."),
@@ -88,6 +89,7 @@ def open_round(
     notify: bool = True,
     accept_typed_signatories: bool = True,
     only: Collection[str] | None = None,
+    pause_at_deadline: bool = False,
 ) -> RoundView:
     """Open a round on the letter's latest revision for the members that have joined the campaign.
 
@@ -101,6 +103,8 @@ def open_round(
     caller emails the members. Without *accept_typed_signatories*, signatories typed into the text block the
     round. A caller that accepts them must show the warning, or have had it confirmed.
     *only*, if given, holds the ids of the whole roll, which may be empty if there is no minimum.
+    With *pause_at_deadline*, a round without a quorum waits 14 days for staff to extend or end it, instead of
+    lapsing. This does not apply to a supplement.
 
     Raises `ValidationError` for an invalid rule, `Conflict` if a readiness check or the preflight blocks the
     round, and `StaleDataError` if anything in *seen* has changed.
@@ -132,6 +136,8 @@ def open_round(
     row = _insert_round(
         session, act, letter, lines=lines, rule=parsed_rule, letter_frame=letter_frame, terms=terms
     )
+    if pause_at_deadline and not letter.supplements:
+        row.decision_days = _DECISION_DAYS
     view = build_round_view(session, row)
     _record_opening(session, act, view, [line.member_id for line in lines], notify=notify)
     return view
@@ -229,6 +235,8 @@ def add_to_roll(
     campaigns.lock_campaign(session, letter.campaign_id)
     row = db.lock_row(session, Round, round_id)
     before = build_round_view(session, row)
+    if before.is_paused:
+        raise Conflict(msg("To add a company or edit the letter, extend the deadline first."))
     if not before.accepts_answers(act.at):
         raise Conflict(msg("Signing has ended, so companies cannot be added."))
     if session.get(RollEntry, (round_id, member_id)) is not None:

@@ -44,6 +44,8 @@ class RoundOverview:
     next_reminder: datetime | None
     unwilling_issuers: tuple[Mapping[str, str], ...] = ()
     """The names of the joint issuers that have declined or abstained, without which it cannot pass."""
+    is_out_of_reach: bool = False
+    """If it is paused, whether the quorum would be missed even if every outstanding company signed."""
 
 
 def get_round_overview(session: Session, act: Actor, view: RoundView) -> RoundOverview:
@@ -67,6 +69,7 @@ def get_round_overview(session: Session, act: Actor, view: RoundView) -> RoundOv
         mailing=get_sending_progress(session, view.id),
         reminders=service.get_reminder_history(session, view.id),
         next_reminder=reminders.get_next_reminder_time(session, act, round_id=view.id) if is_open else None,
+        is_out_of_reach=view.is_paused and not tally.evaluate_prospects(session, view.id, at)[1].reached,
         unwilling_issuers=tuple(
             issuer["names"]
             for issuer in view.frame.get("issuers", ())

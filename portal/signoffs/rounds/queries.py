@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from datetime import timedelta
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -109,6 +110,8 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
         frozen_at=row.frozen_at,
         superseded=status.superseded,
         countersigning=get_countersigning(session, row),
+        decision_due=row.deadline + timedelta(days=row.decision_days) if row.decision_days else None,
+        is_paused=row.state is RoundState.open and row.paused_at is not None and not status.superseded,
     )
 
 

@@ -104,7 +104,7 @@ def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
         round=view,
         line=line,
         error=error_message,
-        loses_quorum=not view.accepts_answers(act.at) and not keeps_quorum,
+        loses_quorum=not (view.accepts_answers(act.at) or view.is_paused or keeps_quorum),
         form=form,
         problems=form.problems,
     )

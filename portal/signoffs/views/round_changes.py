@@ -31,7 +31,8 @@ def extend(round_id: str) -> ResponseReturnValue:
     """Extend the deadline, asking for confirmation if one of the letter's demands would be due by then."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    form = ExtendDeadlineForm(deadline=(view.deadline + timedelta(days=7)).astimezone(get_user_timezone()))
+    period = timedelta(days=7 + max(0, (act.at - view.deadline).days))
+    form = ExtendDeadlineForm(deadline=(view.deadline + period).astimezone(get_user_timezone()))
     early: Mapping[int, date] = {}
     despite = ""
     if form.validate_on_submit():

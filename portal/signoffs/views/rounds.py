@@ -16,6 +16,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.forms.answers import CancelRoundForm, ReservationAnswerForm
+from portal.signoffs.rounds.closing import end_paused_round
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -65,15 +66,17 @@ def shows_errors_on_status(view: Callable[..., ResponseReturnValue]) -> Callable
 @route(bp, "/rounds/<round_id>/close", Permission.round_close, methods=("POST",))
 @shows_errors_on_status
 def close(round_id: str) -> ResponseReturnValue:
-    """Close the round early as carried."""
+    """Close the round early as carried or, if ``end`` is posted, end it after a missed deadline."""
     act = current_actor()
-    view = db.run(service.close_round, act, round_id=round_id)
+    action = end_paused_round if "end" in request.form else service.close_round
+    view = db.run(action, act, round_id=round_id)
     return flash_and_redirect(_describe_closed_state(view.state), "signoffs.show", round_id=round_id)
 
 
 def _describe_closed_state(state: str) -> LazyMessage:
     return {
         "carried": msg("Signing closed. Officers have been asked to countersign."),
+        "open": msg("The deadline has passed. Extend it or end signing."),
         "lapsed": msg("The quorum was not met by the deadline."),
     }.get(state, msg("Signing has ended."))
 
