@@ -4,8 +4,10 @@ import html
 from datetime import timedelta
 
 import pytest
+import time_machine
 
 from portal import db
+from portal.core.actor import system_actor
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.extension import restrict_visibility
 from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
@@ -43,6 +45,26 @@ def test_resent_letter_keeps_its_terms(site, office, rule, omit_terms):  # noqa:
     second, first = list_rounds(office)
     assert (second.rule, second.deadline, second.visibility) == (first.rule, first.deadline, counts_only)
     assert set(office.column("SELECT message FROM signature_request")) == {"Thank you."}
+
+
+def test_program_that_posts_to_review_opens_a_round_that_lapses(site, office):  # noqa: F811
+    press(site, open_review(site), 303, send="1", pause_at_deadline=[])
+    signoffs.close_due_rounds(system_actor(list_rounds(office)[0].deadline))
+    assert list_rounds(office)[0].state == "lapsed"
+
+
+def test_status_offers_to_extend_or_end_after_a_missed_deadline(site, office):  # noqa: F811
+    status = press(site, open_review(site), 303, send="1")
+    later = list_rounds(office)[0].deadline + timedelta(days=10)
+    with time_machine.travel(later):
+        site.clients.clear()
+        assert "Extend it or end signing" in site.get(office.staff, "/")
+        signoffs.close_due_rounds(system_actor(later))
+        assert "The deadline passed without a quorum" in site.get(office.staff, status)
+        assert site.client(office.staff).get(f"/drafts/{office.letter.id}/review").location == status
+        assert f'value="{later + timedelta(days=7):%Y-%m-%d}T' in site.get(office.staff, f"{status}/deadline")
+        site.post(office.staff, f"{status}/close", page=status)
+    assert list_rounds(office)[0].state == "lapsed"
 
 
 def test_terms_chosen_when_circulating_are_offered_for_the_vote(site, office):  # noqa: F811

@@ -118,8 +118,8 @@ class Actors:
             yield from self._visit(Tab(officer, officer.browser, goals.SET_UP), officer.inbox[-1].links[0])
         yield from self._visit(Tab(secretary, secretary.browser, goals.START), self._home)
 
-    def _pause(self) -> Step:
-        pause = self.random.choices(_PAUSES, (4, 4, 4, 1, 0.5))[0]
+    def _pause(self, pause: timedelta | None = None) -> Step:
+        pause = pause or self.random.choices(_PAUSES, (4, 4, 4, 1, 0.5))[0]
         self.installation.wait(pause)
         if pause > timedelta(hours=12):  # Nobody fills in a page that has been open for days.
             self._tabs.clear()
@@ -300,7 +300,8 @@ class Actors:
             self._signed.discard(tab.person.company)
         if offer.is_post and self._stage != "withdrawn":
             stage = goals.infer_stage(self._stage, [*result.notices, *(mail.subject for mail in mails)])
-            if stage != self._stage or any("sign again" in mail.subject for mail in mails):
+            keeps_answers = stage in {self._stage, "paused"} or goals.EXTEND.is_met_by(offer)
+            if not keeps_answers or any("sign again" in mail.subject for mail in mails):
                 self._signed.clear()
             self._stage = stage
         description = f"{tab.person} {preamble}{offer}{f' with {entry}' if str(entry) else ''} → {result}"

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 from dataclasses import replace
+from datetime import timedelta
 
 from tests.walk import goals
 from tests.walk.actors import Actors, Step, Tab, advance_tab
@@ -47,6 +48,8 @@ class CaseActors(Actors):
 
         yield from self._manage(goals.WRITE, self._home, text_en=_LETTER)
         letter = yield from self._send(goals.SEND, self._home)
+        yield self._pause(timedelta(days=16))
+        yield from self._manage(goals.EXTEND, letter)
         yield from self._sign_after_detour(discreet)
         yield from self._sign(regretful, naming="public")
         yield from self._issue(letter)

@@ -71,6 +71,8 @@ RESEND = Goal("resend", _SECRETARY, ("^(Remind|Send link|Send reminders)", *_TO_
 REPLACE_LINKS = Goal("replace links", _SECRETARY, ("^Replace all links", "^Change signer\\b", *_TO_STATUS))
 ADD_COMPANY = Goal("add a company", _SECRETARY, ("^Add company", *_TO_STATUS))
 CLOSE = Goal("close signing", _SECRETARY, ("^Close signing", *_TO_STATUS))
+EXTEND = Goal("extend the deadline", _SECRETARY, ("^Extend (deadline|anyway)", *_TO_STATUS))
+END = Goal("end signing", _SECRETARY, ("^End signing", *_TO_STATUS))
 COUNTERSIGN = Goal("countersign", _STAFF, ("^Countersign", "^New signatures are ready", *_TO_STATUS))
 DELIVER = Goal(
     "send to the recipient",
@@ -135,6 +137,7 @@ WEIGHTS: dict[str, dict[Goal, int]] = {
         CHANGE: 16, CORRECT: 10, CONFIRM: 1, ADD_COMPANY: 1, CLOSE: 3, **_MANAGE, WAIT: 3,
     },
     "answered": {CLOSE: 6, SIGN: 6, CHANGE: 4, CORRECT: 2, CONFIRM: 2, **_MANAGE, WAIT: 8},
+    "paused": {EXTEND: 14, END: 4, SIGN: 2, RETRACT: 2, UPLOAD: 1, CHANGE: 2, **_MANAGE},
     "approved": {COUNTERSIGN: 20, RETRACT: 1, **_MANAGE},
     "issued": {PUBLISH: 12, DELIVER: 5, RECORD_DELIVERY: 2, SUPPLEMENT: 2, SIGN: 2, RETRACT: 2, WITHDRAW_LETTER: 1, **_MANAGE},
     "published": {WITHDRAW_LETTER: 5, DELIVER: 2, SUPPLEMENT: 2, SIGN: 2, RETRACT: 5, **_MANAGE},
@@ -163,7 +166,8 @@ DISRUPTIVE = {CHANGE, CORRECT}
 _STAGE_CUES = {
     "draft": "^(Signing cancelled|Not enough signatures|Letter (returned|sent back))",
     "out for comments": "^Draft circulated",
-    "out for signature": "^Letter sent for signature|[Pp]lease sign again",
+    "out for signature": "^Letter sent for signature|[Pp]lease sign again|^Deadline extended",
+    "paused": "^Extend the deadline or end signing",
     "approved": "(?i)^(please )?countersign|^Letter approved|^Signing has closed and the letter is approved",
     "issued": "^(Letter issued|Issued)",
     "published": "has been published|^Published",
@@ -182,7 +186,7 @@ _OUT_OF_SCOPE_PATHS = re.compile(
     r"|^/(calendar|work/|work$|static)|/brief|/heard"
 )
 _OUT_OF_SCOPE_LABELS = re.compile(r"^(New letter|Sign in|Upload edited Word|Export data)")
-_FINAL_LABELS = re.compile(r"^(Abandon|Cancel|Withdraw|Stop taking part|Void|Send back|Do not proceed)")
+_FINAL_LABELS = re.compile(r"^(Abandon|Cancel|End|Withdraw|Stop taking part|Void|Send back|Do not proceed)")
 _WITHOUT_DETOURS = {SET_UP, INVITE_OFFICER, SIGN_IN, START}
 _DETOUR_RATE = 0.07
 

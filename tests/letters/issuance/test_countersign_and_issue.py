@@ -1,6 +1,7 @@
 """The officer's single action, and what follows from issuing."""
 
 from dataclasses import replace
+from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -16,6 +17,7 @@ from portal.letters.issuance.download_links import build_download_context, resol
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.members import service as members
 from portal.notifications.outbox import ATTACHMENTS_KEY
+from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
@@ -122,11 +124,14 @@ def test_certificate_shows_security_level_late_additions_and_sender_overlap(
 ):
     if is_same_person:
         scenario.staff = replace(scenario.officers[0], roles=scenario.staff.roles | {Role.officer})
-    scenario.open()
+    round_ = scenario.open()
+    terms = {"shown": round_.deadline, "deadline": round_.deadline + timedelta(days=1), "reason": "Holidays."}
+    db.run(signoffs.extend_round, scenario.staff, round_id=round_.id, **terms)
     scenario.carry()
     record = db.read(letters.get_full_record, scenario.staff, sign_and_issue(scenario, installation).id)
     record["counted"]["added"] = [{"names": {"en": "Latecomer Ltd."}, "at": "2026-11-22T09:00:00Z"}]
     text = " ".join(" ".join(extract_pdf_pages(render_certificate_pdf(record))).split())
     assert "Strict: signers need" in text
     assert "Latecomer Ltd." in text
+    assert "Deadline extended" in text
     assert ("The same person sent the letter" in text) == is_same_person
