@@ -42,6 +42,7 @@ from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
 from portal.signoffs.requests import codes, failed_emails, scope
 from portal.signoffs.requests.grants import GrantedRole
+from portal.signoffs.requests.history import get_current_signers
 from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.rounds.preflight import PlannedLetter, configure_preflight
 from portal.signoffs.rounds.readiness import SealFacts
@@ -74,6 +75,7 @@ def create_hooks(installation: Installation) -> Hooks:
         check_draft=partial(check_draft, installation),
         has_stored_mail_server=stored_settings.has_stored_mail_server,
         render_round_status=render_round_status,
+        get_current_signers=get_current_signers,
     )
 
 

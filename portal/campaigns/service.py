@@ -54,7 +54,7 @@ from portal.core import normalization
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, NotFound, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
@@ -230,6 +230,22 @@ def update_campaign(
     row.order_rule, row.search_key = order_rule, _build_search_key(title, addressee)
     log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
     return _to_campaign_view(row)
+
+
+def build_title(subject: Text) -> dict[str, str]:
+    """Return a letter's subject as a campaign's title, which exists only in the portal's languages."""
+    texts = {code: text[:200] for code, text in subject.items() if text}
+    supported = {code: text for code, text in texts.items() if code in LANGUAGES}
+    return supported if supported or not texts else {"en": next(iter(texts.values()))}
+
+
+def follow_subject(session: Session, act: Actor, campaign_id: str, *, old: Text, new: Text) -> None:
+    """Retitle a campaign whose title is still its letter's *old* subject. The caller checks access."""
+    row = db.lock_row(session, Campaign, campaign_id)
+    if set(filter(None, row.title.values())) == set(build_title(old).values()):
+        row.title = build_title(new)
+        row.search_key = _build_search_key(row.title, row.addressee)
+        log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
 
 
 def set_letter_options(

@@ -38,9 +38,12 @@ class LetterRow:
 
 
 def list_campaign_ids(session: Session, act: Actor) -> list[str]:
-    """Return the ids of all campaigns, newest first, but with those that have a letter to issue in front."""
+    """Return the campaigns that were not discarded: those with a letter to issue, then newest first."""
     finished = drafting.find_finished_campaign_ids(session, select_sealed_letter_ids())
-    return sorted((view.id for view in campaigns.list_campaigns(session, act)), key=finished.__contains__)
+    discarded = drafting.find_discarded_campaign_ids(session)
+    # Search still finds the discarded ones.
+    listed = (view.id for view in campaigns.list_campaigns(session, act) if view.id not in discarded)
+    return sorted(listed, key=finished.__contains__)
 
 
 def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str], today: date) -> list[LetterRow]:

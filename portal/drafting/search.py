@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import datetime
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -26,6 +27,8 @@ class LetterTitle:
     title: Mapping[str, str]
     revision: int
     abandoned: bool
+    created_at: datetime | None = None
+    is_supplement: bool = False
 
 
 def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
@@ -50,6 +53,8 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
             Letter.brief,
             Revision.number,
             subject,
+            Letter.created_at,
+            Letter.supplements,
         )
         .outerjoin(newest, newest.c.letter_id == Letter.id)
         .outerjoin(Revision, sa.and_(Revision.letter_id == Letter.id, Revision.number == newest.c.number))
@@ -58,6 +63,7 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
     if not act.is_staff:
         joined_ids = campaigns.get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Letter.campaign_id.in_(joined_ids), Revision.number.is_not(None))
+    rows = session.execute(query)
     return tuple(
         LetterTitle(
             letter_id,
@@ -66,6 +72,8 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
             json.loads(text) if text else brief["title"],
             revision or 0,
             abandoned_at is not None,
+            created_at,
+            bool(supplements),
         )
-        for letter_id, campaign_id, number, abandoned_at, brief, revision, text in session.execute(query)
+        for letter_id, campaign_id, number, abandoned_at, brief, revision, text, created_at, supplements in rows
     )

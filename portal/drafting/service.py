@@ -196,6 +196,11 @@ def find_finished_campaign_ids(session: Session, issued_ids: sa.Select[str]) -> 
     return set(session.scalars(sa.select(Letter.campaign_id).except_(pending)))
 
 
+def find_discarded_campaign_ids(session: Session) -> set[str]:
+    """Return the campaigns whose letters are all discarded. No access check."""
+    return find_finished_campaign_ids(session, sa.select(Letter.id).where(sa.false()))
+
+
 @db.prepared_query
 def _select_campaign_letters(campaign_id: str) -> sa.Select[Letter]:
     return sa.select(Letter).where(Letter.campaign_id == campaign_id).order_by(Letter.number.desc())
@@ -277,6 +282,7 @@ def add_revision(
     require_editable_text(view)
     if not view.supplements:  # A supplement's note is generated.
         require_shareable(session, view.campaign_id, "note", note)
+    follow_subject(session, act, view, document.subject)
     row = Revision(
         id=new_id(),
         letter_id=view.id,
@@ -294,6 +300,20 @@ def add_revision(
     payload = {"letter": view.id, "number": row.number, "digest": row.digest, "kind": kind.value}
     log.append(session, act, "drafting:revision:published", row.id, payload)
     return _to_revision_view(row)
+
+
+def follow_subject(session: Session, act: Actor, view: LetterView, subject: LocalizedText) -> None:
+    """Update the titles that were taken from the letter's subject. Internal to drafting; no access check.
+
+    A campaign that was created before its letter has a title of its own, unless the template replaced it.
+    """
+    if view.number > 1 or subject == view.title or not all(subject.values()):
+        return
+    is_created_together = campaigns.load_campaign(session, view.campaign_id).created_at == view.created_at
+    if view.latest if view.from_template else is_created_together:
+        campaigns.follow_subject(session, act, view.campaign_id, old=view.title, new=subject)
+        if view.latest is None:
+            session.get_one(Letter, view.id).brief = {**view.brief, "title": dict(subject)}
 
 
 def load_publisher_id(session: Session, revision_id: str) -> str | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
@@ -24,6 +25,7 @@ from portal.drafting.service import (
     LetterView,
     RevisionView,
     add_revision,
+    follow_subject,
     load_latest_revision,
     load_letter,
     lock_letter,
@@ -104,7 +106,11 @@ def save_texts(
         stored.text, stored.version = submitted, current.version + 1
         stored.saved_at, stored.saved_by, stored.saved_by_name = act.at, act.person_id, act.person_name
     session.flush()
-    return _load_working_copy(session, view)
+    saved = _load_working_copy(session, view)
+    if view.latest is None:  # Afterwards members see the title, so it follows the published subject.
+        with suppress(ValidationError):
+            follow_subject(session, act, view, _build_document(session, view, saved).subject)
+    return saved
 
 
 def parse_working_copy(session: Session, act: Actor, *, letter_id: str) -> Document:

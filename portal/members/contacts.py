@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 import sqlalchemy as sa
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.identity import service as identity
-from portal.members.models import Invitation, InvitationState, Seat
+from portal.members.models import Invitation, InvitationState, Member, Seat
 from portal.notifications.email_states import select_messages
 
 
@@ -31,3 +34,11 @@ def query_invitees(member_ids: tuple[str, ...]) -> sa.Executable:
         .where(Invitation.member_id.in_(member_ids), Invitation.state == InvitationState.pending)
         .order_by(Invitation.id)
     )
+
+
+def clear_initial_contact(
+    session: Session, member_id: str, email: str, asked_at: sa.Select[datetime | None]
+) -> None:
+    """Remove a replaced signer as the contact of a member that was created by asking that person to sign."""
+    is_initial = sa.and_(Member.contact_email == email, Member.created_at.in_(asked_at))
+    session.execute(sa.update(Member).where(Member.id == member_id, is_initial).values(contact_email=""))

@@ -30,6 +30,7 @@ from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.history import get_current_signers
 from portal.signoffs.requests.privacy import list_requested_people
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
@@ -68,9 +69,7 @@ def build_default_title(addressee: Mapping[str, Any]) -> dict[str, str]:
 
 def to_campaign_title(subject: Mapping[str, str]) -> dict[str, str]:
     """Return a letter's subject as a campaign's title, which exists only in the portal's languages."""
-    texts = {code: text[:200] for code, text in subject.items() if text}
-    supported = {code: text for code, text in texts.items() if code in LANGUAGES}
-    return supported if supported or not texts else {"en": next(iter(texts.values()))}
+    return campaigns.build_title(subject)
 
 
 def create_letter(
@@ -123,6 +122,12 @@ def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Seque
     letter = drafting.lock_letter(session, letter_id)
     drafting.require_not_abandoned(letter)
     match_signers(session, act, letter, signers, ask=False)
+    store_signers(session, letter_id, signers)
+    return letter_id
+
+
+def store_signers(session: Session, letter_id: str, signers: Sequence[Signer]) -> None:
+    """Replace the letter's stored list, which Review validates. No access check."""
     delete_signers(session, letter_id)
     session.add_all(
         PlannedSigner(
@@ -134,10 +139,10 @@ def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Seque
             picked_id=signer.member_id,
             language=signer.language,
             is_new=signer.is_new,
+            title=signer.title,
         )
         for number, signer in enumerate(signers, 1)
     )
-    return letter_id
 
 
 def delete_signers(session: Session, letter_id: str) -> None:
@@ -150,7 +155,15 @@ def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]
     query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
     rows = session.scalars(query.order_by(PlannedSigner.number))
     return tuple(
-        Signer(row.company, row.name, row.email, row.picked_id, language=row.language, is_new=row.is_new)
+        Signer(
+            row.company,
+            row.name,
+            row.email,
+            row.picked_id,
+            language=row.language,
+            is_new=row.is_new,
+            title=row.title,
+        )
         for row in rows
     )
 
@@ -257,7 +270,7 @@ def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
     """Return a signer for each member: its latest signer, else a signatory, else its contact address."""
     require_permission(act, Permission.round_open)
     registry = members.list_members(session, act)
-    latest = requests.get_latest_signers(session, act)
+    latest = get_current_signers(session, None)
     seats = members.get_active_seats_by_member(session, [member.id for member in registry], Role.signatory)
     asked = {
         (old.member_id, address_key(old.email)) for old in list_requested_people(session) if not old.for_works
@@ -272,6 +285,12 @@ def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
         elif (member.id, address_key(email)) in asked:  # Its request was revoked, for example by voiding.
             email = ""
         suggestions.append(
-            Signer(str(get_localized_text(member.names, act.language)), name, email, member.id)
+            Signer(
+                str(get_localized_text(member.names, act.language)),
+                name,
+                email,
+                member.id,
+                language=request.language if request else "",
+            )
         )
     return tuple(suggestions)

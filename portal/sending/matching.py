@@ -15,12 +15,14 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.drafting.service import LetterView
+from portal.drafting.text.document import check_text
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.lib.company_names import get_base_key, get_exact_key, get_legal_key, list_similarity_keys
 from portal.members import service as members
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.registry.validation import get_member_row_errors
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer, is_japanese
+from portal.signoffs.requests.grants import MAX_TITLE
 from portal.signoffs.rounds.opening import find_roll_obstacles
 
 _MAX_SIMILAR: Final = 5
@@ -31,7 +33,7 @@ class Match:
     """A signer and its company's entry in the registry, or None if the company is new.
 
     ``similar`` holds the members that a new company might be, until `Signer.member_id` or `Signer.is_new`
-    answers that question. Each of the ``problems`` is located at "company", "name" or "email".
+    answers that question. Each of the ``problems`` is located at "company", "name", "email" or "title".
     ``has_namesake`` is set if another company in the list has the same name apart from the legal form.
     """
 
@@ -177,6 +179,7 @@ def _list_errors(signer: Signer, company_error: LazyMessage | None) -> tuple[Fie
         if signer.name.strip()
         else msg("Enter the signer’s name."),
         "email": get_email_error(signer.email),
+        "title": check_text(signer.title, MAX_TITLE) if signer.title else None,
     }
     return tuple(FieldError(field, message) for field, message in errors.items() if message)
 

@@ -30,6 +30,7 @@ class PlannedSigner(Base):
     is_new: Mapped[bool] = mapped_column(
         server_default=sa.false(), comment="confirmed not to be a similar member"
     )
+    title: Mapped[str] = mapped_column(sa.Text, server_default=sa.text("''"), comment="job title, if entered")
 
 
 class LetterTerms(Base):

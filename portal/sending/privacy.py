@@ -30,5 +30,5 @@ def erase_planned_signer(session: Session, emails: Collection[str]) -> None:
     keys = set(map(address_key, emails))
     for row in session.scalars(sa.select(PlannedSigner)):
         if address_key(row.email) in keys:
-            row.name = row.email = ""
+            row.name = row.email = row.title = ""
     session.flush()

@@ -447,7 +447,9 @@ def _publish(session: Session, act: Actor, review: Review, note: str, *, notify:
 
 
 def _to_invitee(languages: Iterable[str], member_id: str, signer: Signer) -> Invitee:
-    return Invitee(member_id, signer.name, signer.email, guess_language(signer, tuple(languages)), "")
+    return Invitee(
+        member_id, signer.name, signer.email, guess_language(signer, tuple(languages)), signer.title
+    )
 
 
 def guess_language(signer: Signer, letter_languages: Sequence[str]) -> str:

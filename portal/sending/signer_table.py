@@ -17,7 +17,7 @@ from portal.sending.signers import ParsedSigners, Signer
 PAGE_SIZE: Final = 100
 _NEW: Final = "new"
 """Denotes a new company where a member's id is expected."""
-_CELLS: Final = ("company", "name", "email", "language")
+_CELLS: Final = ("company", "name", "email", "language", "title")
 
 
 @dataclass
@@ -96,10 +96,13 @@ class SignerTable:
         """Apply the cells in *form*, and the button ``remove-row`` (an index) or ``match`` (index:member)."""
         match_index, _, member_id = form.get("match", "").partition(":")
         for index, row in enumerate(self.rows):
-            old = row.values | row.edits
+            old = vars(row.signer)
             for name in _CELLS:
                 if (value := form.get(f"{name}-{index}", old[name]).strip()) != old[name].strip():
                     row.edits[name] = value
+            is_successor = old["name"] not in {"", row.signer.name}
+            if is_successor and row.signer.title == old["title"]:
+                row.edits["title"] = ""
             if row.signer.company != old["company"]:
                 row.edits |= _to_answer("")
             if match_index == str(index):  # The answer is about this name, whichever column is read later.

@@ -15,8 +15,10 @@ from portal.lib.contacts.fields import (
     EMAIL_FIELD,
     LANGUAGE_FIELD,
     NAME_FIELDS,
+    TITLE_FIELDS,
     WEAK_COMPANY_HEADINGS,
     find_language,
+    is_honorific,
 )
 from portal.lib.contacts.reader import count_failures, read_contacts
 from portal.lib.contacts.repair import has_legal_form
@@ -36,6 +38,7 @@ SIGNERS_SCHEMA: Final = TableSchema(
         TableField("company", msg("Company"), COMPANY_HEADINGS, WEAK_COMPANY_HEADINGS),
         *NAME_FIELDS,
         EMAIL_FIELD,
+        *TITLE_FIELDS,
         LANGUAGE_FIELD,
     ),
     required=(("company",), ("email",)),
@@ -51,7 +54,7 @@ class Signer:
 
     ``member_id`` is set if the company was picked from the registry. ``place`` locates the entry in errors.
     ``language`` is a language code, or empty to guess it. ``is_new`` means that staff answered that the
-    company is not the member with a similar name.
+    company is not the member with a similar name. ``title`` is a job title for the signer to confirm.
     """
 
     company: str
@@ -61,6 +64,7 @@ class Signer:
     place: str | LazyMessage = field(default="", compare=False)
     language: str = ""
     is_new: bool = False
+    title: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True)
@@ -126,6 +130,7 @@ def _iter_signers(rows: Iterable[ContactRow]) -> Iterator[Signer]:
                 if number > 1
                 else msg("Line %(line)s", line=line),
                 language=find_language(row.values.get("language", "")) or "",
+                title="" if is_honorific(title := row.values.get("title", "")) else title,
             )
 
 

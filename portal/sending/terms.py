@@ -6,7 +6,7 @@ The assurance level, letter options and joint issuers are not here, because the 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sqlalchemy.orm import Session
@@ -18,7 +18,7 @@ from portal.sending.matching import match_signers
 from portal.sending.models import LetterTerms
 from portal.sending.review import Review
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.evaluation import bind_members
+from portal.signoffs.quorum.evaluation import bind_members, list_named_members
 from portal.signoffs.requests import service as requests
 from portal.signoffs.sign_on import links
 
@@ -36,12 +36,14 @@ class Terms:
     """A parsed approval rule, the vote's other settings and the personal message.
 
     Without ``link``, the sign-on link stays as it is. It is stored with the link, so `find_terms` omits it.
+    Unless ``is_for_signing``, the deadline and message are those of a request for comments, or of no request.
     """
 
     rule: Mapping[str, Any]
     vote: signoffs.RoundTerms
     message: str
     link: LinkChoice | None = None
+    is_for_signing: bool = field(default=True, compare=False)
 
 
 def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> signoffs.RoundView:
@@ -70,6 +72,15 @@ def circulate_on_terms(
     _save(session, act, review.letter.id, replace(terms, rule=bind_members(terms.rule, ids)), rounds=rounds)
 
 
+def copy_terms(
+    session: Session, act: Actor, *, source_id: str, letter_id: str, merged: Mapping[str, str]
+) -> None:
+    """Give a new letter another's terms, without its deadline and message. *merged* maps old member ids."""
+    if terms := find_terms(session, act, letter_id=source_id):
+        rule = bind_members(terms.rule, {key: merged.get(key, key) for key in list_named_members(terms.rule)})
+        _save(session, act, letter_id, Terms(rule, replace(terms.vote, deadline=act.at), ""), rounds=0)
+
+
 def _save(session: Session, act: Actor, letter_id: str, terms: Terms, *, rounds: int) -> None:
     if terms.link and terms.link.is_open:
         links.open_link(session, act, letter_id=letter_id, eligibility=terms.link.eligibility)
@@ -91,7 +102,7 @@ def find_terms(session: Session, act: Actor, *, letter_id: str) -> Terms | None:
     row, rounds = session.get(LetterTerms, letter_id), signoffs.list_letter_rounds(session, letter_id)
     if row is not None and row.rounds == len(rounds):
         vote = signoffs.RoundTerms(row.deadline, signoffs.Visibility(row.visibility), row.officers_needed)
-        return Terms(row.rule, vote, row.message)
+        return Terms(row.rule, vote, row.message, is_for_signing=False)
     if not rounds:
         return None
     latest = rounds[0]

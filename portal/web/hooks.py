@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from portal.evidence.service import ExpectedExhibit
     from portal.identity.service import SsoRegistry
     from portal.notifications.failures.resend import ResendPolicy
+    from portal.signoffs.requests.history import CurrentSigner
     from portal.signoffs.rounds.readiness import SealFacts
     from portal.signoffs.views.countersign import OfficerAction
 
@@ -65,6 +66,11 @@ class Hooks:
 
     # Pages owned by a higher layer (`portal.dashboard.views.status`)
     render_round_status: Callable[[Actor, str, tuple[FieldError, ...], OfficerAction | None], str] | None = (
+        None
+    )
+
+    # Signers who need no account (`portal.signoffs.requests.history`)
+    get_current_signers: Callable[[Session, Collection[str] | None], Mapping[str, CurrentSigner]] | None = (
         None
     )
 

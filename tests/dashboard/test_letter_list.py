@@ -43,7 +43,7 @@ def test_row_shows_stage_progress_and_one_button(app):
     assert signing.endswith("View status")
 
 
-def test_discarded_letter_is_listed_last_and_queries_are_bounded_by_page(app, monkeypatch):
+def test_discarded_letter_is_not_listed_and_queries_are_bounded_by_page(app, monkeypatch):
     monkeypatch.setattr(home, "_LETTERS_PER_PAGE", 1)
     scenario = build_scenario(2)
     staff = client_for(app, scenario.staff.person_id)
@@ -51,12 +51,12 @@ def test_discarded_letter_is_listed_last_and_queries_are_bounded_by_page(app, mo
     with count_queries() as one_letter:
         list_rows(staff)
     _, letter_id = db.run(create_test_campaign, scenario.staff, member_ids=[])
+    assert "page=2" in staff.get("/").text
     db.run(signoffs.abandon_letter, scenario.staff, letter_id=letter_id)
     with count_queries() as two_letters:
         [first] = list_rows(staff)
-    [second] = list_rows(staff, "/?page=2")
-    assert ("Discarded" in first, "Discarded" in second) == (False, True)
-    assert "Write letter" not in second
+    assert "Discarded" not in first
+    assert "page=2" not in staff.get("/").text
     assert two_letters.statements == one_letter.statements
 
 

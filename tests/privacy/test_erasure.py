@@ -51,7 +51,7 @@ _NON_PERSONAL_COLUMNS = """
 _COLUMNS_ERASED_BY_OWN_PACKAGE = """
     authority.verified_name invitation.email invitation.email_key invitation.name invitation.title
     invitation.named_name invitation.named_email member.contact_email message.recipient person.email
-    person.email_key person.name seat.title planned_signer.name planned_signer.email
+    person.email_key person.name seat.title planned_signer.name planned_signer.email planned_signer.title
     sign_on_request.name sign_on_request.title sign_on_request.email sign_on_request.email_key
     signature_request.email signature_request.email_key signature_request.name signature_request.title
 """

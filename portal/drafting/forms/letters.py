@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from flask import request
+from flask_babel import format_date
 from flask_babel import lazy_gettext as _l
 from wtforms import FileField, HiddenField, IntegerField, RadioField, SelectField, StringField
 from wtforms.validators import InputRequired, Length, Optional, StopValidation
 from wtforms.widgets import HiddenInput
 
 from portal import db
+from portal.campaigns.service import list_campaigns
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
@@ -56,6 +58,17 @@ def list_language_choices(current: Iterable[str] = ()) -> list[tuple[str, str]]:
     return sorted(((code, get_localized_language_name(code)) for code in codes), key=lambda choice: choice[1])
 
 
+def _label_copy(letter: search.LetterTitle, recipient: Mapping[str, str]) -> str:
+    language = current_language()
+    parts = (
+        get_localized_text(letter.title, language),
+        get_localized_text(recipient, language),
+        format_date(letter.created_at, "long"),
+        "" if letter.revision else msg("Draft").render(language),
+    )
+    return " · ".join(filter(None, parts))
+
+
 class NewLetterForm(ImportForm):
     """A letter as pasted text, as a file, from the template, or as a copy of an earlier letter.
 
@@ -83,9 +96,11 @@ class NewLetterForm(ImportForm):
 
     def offer_copies(self, act: Actor) -> None:
         """List the letters that can be copied, and remove the option if there are none."""
+        recipients = {view.id: view.addressee["names"] for view in db.read(list_campaigns, act)}
         self.copy.choices = [
-            (letter.id, get_localized_text(letter.title, current_language()))
+            (letter.id, _label_copy(letter, recipients.get(letter.campaign_id, {})))
             for letter in db.read(search.list_letter_titles, act)
+            if not (letter.abandoned or letter.is_supplement)
         ]
         if not self.copy.choices:
             self.start.choices = [choice for choice in self.start.choices if choice[0] != "copy"]

@@ -100,7 +100,7 @@ def list_organizations(passages: Sequence[Passage]) -> list[str]:
         if title := conventions.JOB_TITLE.search(name):
             is_japanese = not title[0].isascii()
             name = name[: title.start()] if is_japanese else name[title.end() :].partition(", ")[2]
-        elif conventions.JOB_TITLE.match(following) and following.isascii():
+        elif (title := conventions.JOB_TITLE.match(following)) and title[0].isascii():
             name = name if conventions.ORGANIZATION.search(name) else ""
         key = conventions.normalize_line(line)
         is_label = conventions.SIGNATORIES_LABEL.match(key) or conventions.SIGNATORY_GROUP.fullmatch(key)

@@ -31,6 +31,7 @@ from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation, current_settings
 from portal.web.jinja.filters import get_date_style
 from portal.web.responses import flash_and_redirect
+from portal.web.submissions.resume import resumes_draft
 
 _BRIEF_MARK: Final = re.compile(rf"(?m)^\W?format\s*=\s*[\"']{re.escape(FORMAT)}")
 
@@ -151,6 +152,7 @@ def _list_revision_notes(act: Actor, old: RevisionView, new: RevisionView) -> tu
 
 
 @route(bp, "/campaigns/<campaign_id>/letters/new", Permission.letter_create, methods=("GET", "POST"))
+@resumes_draft
 def new(campaign_id: str) -> ResponseReturnValue:
     """Start a letter. Saved answers to the template's questionnaire (TOML) are accepted too."""
     act = current_actor()

@@ -83,6 +83,24 @@ NAME_FIELDS: Final = (
         split_headings("last name|family name|surname|last|姓|名字|苗字|nachname|nom de famille"),
     ),
 )
+TITLE_FIELDS: Final = (
+    TableField(
+        "title",
+        msg("Job title"),
+        split_headings(
+            "job title|organization title|organization 1 - title|position|designation|title"
+            "|役職|役職名|肩書|肩書き|職名|職位|office held"
+        ),
+        accepts=lambda text: not is_honorific(text),
+    ),
+    TableField(
+        "honorific",
+        msg("Honorific (not imported)"),
+        split_headings("salutation|honorific|form of address|name prefix|敬称"),
+        ("title",),
+        accepts=is_honorific,
+    ),
+)
 
 
 def find_language(text: str) -> str | None:

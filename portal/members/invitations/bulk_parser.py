@@ -19,6 +19,7 @@ from portal.lib.contacts.fields import (
     EMAIL_FIELD,
     LANGUAGE_FIELD,
     NAME_FIELDS,
+    TITLE_FIELDS,
     WEAK_COMPANY_HEADINGS,
     find_language,
     is_honorific,
@@ -70,22 +71,7 @@ INVITATIONS_SCHEMA: Final = TableSchema(
             ),
         ),
         TableField("roles", msg("Roles"), split_headings("roles|role|役割|権限区分|ロール")),
-        TableField(
-            "title",
-            msg("Job title"),
-            split_headings(
-                "job title|organization title|organization 1 - title|position|designation|title"
-                "|役職|役職名|肩書|肩書き|職名|職位|office held"
-            ),
-            accepts=lambda text: not is_honorific(text),
-        ),
-        TableField(
-            "honorific",
-            msg("Honorific (not imported)"),
-            split_headings("salutation|honorific|form of address|name prefix|敬称"),
-            ("title",),
-            accepts=is_honorific,
-        ),
+        *TITLE_FIELDS,
         LANGUAGE_FIELD,
     ),
     required=(("member", "member_code"), ("email",)),

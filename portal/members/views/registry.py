@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from collections.abc import Mapping
 from dataclasses import replace
 
 from flask import redirect, render_template, request, url_for
@@ -29,6 +30,7 @@ from portal.web.components import tables
 from portal.web.components.table_view import TableListing, get_table_listing
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import collect_form_errors
+from portal.web.hooks import get_hooks
 from portal.web.imports import (
     SETTINGS_CHANGED,
     ImportPreview,
@@ -50,6 +52,7 @@ def index() -> ResponseReturnValue:
     return render_template(
         "members/index.html",
         members=rows,
+        signers=_get_signers([member.id for member in rows]),
         table=table.with_page(page),
         signatories=db.read(
             members.find_members_with_signatory, act, member_ids=[member.id for member in rows]
@@ -57,6 +60,12 @@ def index() -> ResponseReturnValue:
         can=_get_allowed_actions(),
         may_ask=act.may(Permission.campaign_invite),
     )
+
+
+def _get_signers(member_ids: list[str] | None) -> Mapping[str, object]:
+    """Return the current signers by member id. Only staff see them."""
+    query = get_hooks().get_current_signers
+    return db.fetch(query, member_ids) if query and current_actor().is_staff else {}
 
 
 def _get_table(act: Actor) -> TableListing:
@@ -88,7 +97,9 @@ def _query_members(act: Actor, table: TableListing) -> tuple[members.MemberView,
         category=query.get_filter("category"),
         order=get_order_rule_for_language(current_language()),
     )
-    can_sign = db.read(members.find_members_with_signatory, act) if query.get_filter("signatory") else None
+    can_sign = None
+    if query.get_filter("signatory"):
+        can_sign = {*db.read(members.find_members_with_signatory, act), *_get_signers(None)}
     return filters.filter_and_sort_members(query, matches, can_sign=can_sign)
 
 
@@ -111,6 +122,7 @@ def show(member_id: str) -> ResponseReturnValue:
     return render_template(
         "members/show.html",
         member=db.read(members.get_member, act, member_id=member_id),
+        current_signer=_get_signers([member_id]).get(member_id),
         affiliates=db.read(members.list_affiliates, act, member_id=member_id),
         earlier=db.read(members.list_merged_entries, act, member_id=member_id) if act.is_staff else (),
         seats=db.read(members.list_seats, act, member_id=member_id),

@@ -8,16 +8,20 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.sending import service
+from portal.sending import copies, service
 from portal.sending.forms import LetterForm
 from portal.sending.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.installation import current_installation
+from portal.web.responses import flash_message
+from portal.web.submissions.resume import resumes_draft
 
 
 @route(bp, "/letters/new", Permission.campaign_create, methods=("GET", "POST"))
+@resumes_draft
 def new() -> ResponseReturnValue:
     """Start a letter and its campaign."""
     act, form = current_actor(), LetterForm()
@@ -42,7 +46,11 @@ def _start_letter(act: Actor, form: LetterForm) -> str | None:
     if form.start.data == "template":
         campaign = db.run(service.create_campaign, act, **values)
         return url_for("drafting.brief", campaign_id=campaign.id, start="yes")
-    letter = db.run(service.copy_letter, act, letter_id=form.copy.data or "", **values)
+    letter = db.run(copies.copy_with_settings, act, letter_id=form.copy.data or "", **values)
+    if term := db.fetch(copies.find_withheld_term, form.copy.data or ""):
+        flash_message(
+            msg("The text mentions “%(name)s”, which was withheld. Check it before you send.", name=term)
+        )
     return url_for("drafting.edit", letter_id=letter.id)
 
 

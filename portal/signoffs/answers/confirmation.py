@@ -64,7 +64,8 @@ def check_link_answer(
         view, preconditions.SubmissionRef(), replace(answer["shown"], submission=None)
     )
     approves = answer["decision"] in APPROVALS
-    if approves and not may_have_signed(view, is_supporter=link.for_supporter) and not title.strip():
+    is_title_optional = link.may_have_title or may_have_signed(view, is_supporter=link.for_supporter)
+    if approves and not is_title_optional and not title.strip():
         raise ValidationError([FieldError("title", msg("Enter your job title."))])
     consents, _ = preconditions.validate_answer_content(
         session,

@@ -91,7 +91,10 @@ class SigningPage:
     @property
     def is_title_optional(self) -> bool:
         """Whether a link may leave the job title empty, because the company may have given one before."""
-        return self.own is None and may_have_signed(self.round, is_supporter=self.line.is_supporter)
+        is_known = isinstance(self.request, LinkView) and self.request.may_have_title
+        return self.own is None and (
+            is_known or may_have_signed(self.round, is_supporter=self.line.is_supporter)
+        )
 
     @property
     def offers_latin_name(self) -> bool:

@@ -25,15 +25,22 @@ from portal.drafting.service import load_letter
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
+from portal.members.contacts import clear_initial_contact
 from portal.members.invitations import signers
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.member_merge import list_company_ids, map_merged_ids
 from portal.signoffs.models import Round
-from portal.signoffs.requests import accounts, case, links
+from portal.signoffs.requests import accounts, case, history, links
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.grants import MAX_TITLE
 from portal.signoffs.requests.links import Purpose
-from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case, is_for_letter
+from portal.signoffs.requests.models import (
+    IS_CURRENT,
+    SignatureLink,
+    SignatureRequest,
+    is_for_case,
+    is_for_letter,
+)
 from portal.signoffs.requests.stage import Stage, awaits_answer, get_letter_id, get_request_stage
 
 MAX_MESSAGE: Final = 2_000
@@ -145,10 +152,13 @@ def send_requests(
         elif not _is_same_comment_request(old, row):
             by_purpose[compare_stages(session, old, stage)].append(old)
             old.draft_id = row.draft_id or old.draft_id
+            if row.title:
+                old.title, old.may_have_title = old.title if old.declared_at else row.title, True
             for column in _SENDING_COLUMNS.split():
                 setattr(old, column, getattr(row, column))
     for purpose, rows in by_purpose.items():
         signing_in = accounts.invite_as_needed(session, act, rows, stage, mailing.about)
+        history.recall_titles(session, stage.campaign_id, rows)
         _store(session, act, rows)
         links.queue_request_emails(session, act, rows, stage, signing_in=signing_in, purpose=purpose)
 
@@ -197,6 +207,7 @@ def replace_request(
         _end_other_signers(session, act, existing, row)
     _revoke_all(session, act, [old for old in existing if old.for_works == row.for_works])
     accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
+    history.recall_titles(session, mailing.stage.campaign_id, [row])
     _store(session, act, [row])
     if not row.for_works:
         _hand_over(session, act, existing, row)
@@ -214,7 +225,7 @@ def reissue_request(
     existing = lock_case(session, act, stage.campaign_id, [old.member_id])[old.member_id]
     columns = "member_id name email email_key language message title declared_at comments_due invitation_id"
     row = _new_request(act, stage, for_works=False, **{name: getattr(old, name) for name in columns.split()})
-    row.draft_id = row.draft_id or old.draft_id
+    row.draft_id, row.may_have_title = row.draft_id or old.draft_id, old.may_have_title
     _end_other_signers(session, act, existing, row)
     # The signer's invitations move to the new requests instead of being revoked.
     invitations = {}
@@ -281,6 +292,12 @@ def _end_other_signers(
     current = (old for old in existing if not old.for_works and not old.revoked_at)
     member_ids = {old.member_id for old in current if not is_same_person(old, row)}
     _revoke_all(session, act, [old for old in existing if old.member_id in member_ids])
+    for old in existing:
+        if act.is_staff and old.member_id in member_ids and old.email_key != row.email_key:
+            sent = sa.select(SignatureLink.sent_at).join(SignatureRequest)
+            clear_initial_contact(
+                session, old.member_id, old.email, sent.where(SignatureRequest.email_key == old.email_key)
+            )
 
 
 def _hand_over(
@@ -293,7 +310,7 @@ def _hand_over(
     latest = {(get_letter_id(session, old), old.member_id): old for old in existing if not old.for_works}
     person = {
         name: getattr(row, name)
-        for name in ("name", "email", "email_key", "language", "title", "declared_at")
+        for name in ("name", "email", "email_key", "language", "title", "may_have_title", "declared_at")
     }
     copies = {
         old.id: _new_request(
@@ -335,6 +352,7 @@ def _build_requests(
             language=next((code for code in candidates if code in LANGUAGES), LANGUAGES[0]),
             message=mailing.message.strip(),
             title=" ".join(invitee.title.split()),
+            may_have_title=bool(invitee.title.strip()),
             comments_due=mailing.comments_due,
         )
         rows.append(row)

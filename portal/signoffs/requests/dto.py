@@ -62,6 +62,7 @@ class LinkView:
     campaign_id: str = ""
     bypassed_letter_id: str | None = None
     """The letter that the link was sent for, if a different, open one is shown."""
+    may_have_title: bool = False
 
     @property
     def round_id(self) -> str | None:

@@ -37,6 +37,9 @@ class SignatureRequest(Base):
     language: Mapped[str] = mapped_column(sa.String(35))
     message: Mapped[str] = mapped_column(sa.Text)
     title: Mapped[str] = mapped_column(sa.Text, comment="job title, suggested by the sender or declared")
+    may_have_title: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="a title was suggested, or the person was asked in another case"
+    )
     declared_at: Mapped[datetime | None] = mapped_column(Instant, comment="when authority was declared")
     sent_at: Mapped[datetime] = mapped_column(Instant)
     sent_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
+from portal.core.ids import new_id
 from portal.web.submissions.models import FormSubmission
 
 RETENTION: Final = timedelta(hours=24)
@@ -71,6 +72,11 @@ def find_result_page(session: Session, _act: Actor, key: str) -> str | None:
     """Return a submission's result page, "" if it is not known yet, or None if there is no submission."""
     query = sa.select(sa.func.coalesce(FormSubmission.location, "")).where(FormSubmission.key == key)
     return session.scalar(query)
+
+
+def save_result_page(session: Session, act: Actor, *, key: str, location: str) -> None:
+    """Store a page for `find_result_page`, in place of any earlier one."""
+    session.merge(FormSubmission(key=key, attempt=new_id(), location=location, at=act.at))
 
 
 def delete_expired_submissions(session: Session, now: datetime) -> None:

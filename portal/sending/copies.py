@@ -1,0 +1,76 @@
+"""Start a new case from an earlier letter, with its settings and its companies' current signers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.drafting import service as drafting
+from portal.letters.register.public_text import find_withheld
+from portal.members.member_merge import map_merged_ids
+from portal.sending import drafts, terms
+from portal.sending.matching import inspect_signers
+from portal.sending.signers import Signer
+from portal.signoffs.requests.service import get_latest_signers
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
+
+
+def copy_with_settings(
+    session: Session, act: Actor, *, addressee: Mapping[str, Any], letter_id: str, collects_works: bool
+) -> drafting.LetterView:
+    """Call `drafts.copy_letter`, and add the original's options, terms and signers. Nobody is contacted.
+
+    Answers, consents, works, exhibits and the sign-on link stay with the original case.
+    """
+    original = drafting.get_letter(session, act, letter_id=letter_id)
+    source = campaigns.get_campaign(session, act, original.campaign_id)
+    letter = drafts.copy_letter(session, act, addressee=addressee, letter_id=letter_id)
+    campaign, merged = campaigns.get_campaign(session, act, letter.campaign_id), map_merged_ids(session)
+    campaigns.update_campaign(
+        session,
+        act,
+        campaign_id=campaign.id,
+        title=campaign.title,
+        addressee=campaign.addressee,
+        summary={},
+        order_rule=source.order_rule,
+        collects_works=collects_works or source.collects_works,
+        strict=source.strict,
+    )
+    issuers = {merged.get(key, key) for key in source.issuers}
+    campaigns.set_letter_options(
+        session, act, campaign_id=campaign.id, options=source.letter_options, issuers=issuers
+    )
+    drafts.store_signers(session, letter.id, _list_signers(session, act, original, merged))
+    terms.copy_terms(session, act, source_id=letter_id, letter_id=letter.id, merged=merged)
+    return letter
+
+
+def find_withheld_term(session: Session, letter_id: str) -> str | None:
+    """Return a name or title in the letter's text that its case withholds. Show it only to staff."""
+    revision = drafting.load_latest_revision(session, letter_id)
+    campaign_id = drafting.load_letter(session, letter_id).campaign_id
+    return find_withheld(session, campaign_id, revision and revision.document.as_json(), is_new=True)
+
+
+def _list_signers(
+    session: Session, act: Actor, original: drafting.LetterView, merged: Mapping[str, str]
+) -> list[Signer]:
+    """Return a signer for each remaining member that was asked, so the list reveals nobody's answer."""
+    planned = inspect_signers(session, act, original, drafts.list_planned_signers(session, original.id))
+    asked = {*get_latest_signers(session, act, campaign_id=original.campaign_id)}
+    for view in list_letter_rounds(session, original.id)[:1]:
+        asked |= {line.member_id for line in get_roll(session, view.id)}
+    listed = {match.key: replace(match.signer, member_id=match.key) for match in planned if match.member}
+    member_ids = {merged.get(key, key) for key in (*asked, *listed)}
+    current = [
+        signer if signer.name or signer.member_id in asked else listed.get(signer.member_id or "", signer)
+        for signer in drafts.suggest_signers(session, act)
+        if signer.member_id in member_ids
+    ]
+    return [*current, *(match.signer for match in planned if not match.member)]

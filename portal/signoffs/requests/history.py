@@ -1,0 +1,74 @@
+"""Derive each company's current signer and job title from its requests in all cases. No access checks."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.signoffs.models import Round
+from portal.signoffs.requests.models import LETTERS, SignatureRequest
+
+
+@dataclass(frozen=True)
+class CurrentSigner:
+    """The person who was last made a company's signer. ``title`` is empty if it is not known."""
+
+    name: str
+    email: str
+    language: str
+    title: str
+
+
+def get_current_signers(session: Session, member_ids: Collection[str] | None) -> dict[str, CurrentSigner]:
+    """Return the signers of these members, or of all, by member id.
+
+    A new link in an old case appoints nobody. If the last signer was revoked or erased, the company has none.
+    """
+    rows = _list_requests(session, member_ids)
+    titles = {_identify(row): row.title for row in rows if row.title}
+    latest: dict[tuple[str, str], Any] = {}
+    appointed_in = {}
+    for row in rows:
+        previous = latest.get((row.member_id, row.campaign_id))
+        if previous is None or _identify(previous) != _identify(row):
+            appointed_in[row.member_id] = row.campaign_id
+        latest[row.member_id, row.campaign_id] = row
+    return {
+        row.member_id: CurrentSigner(row.name, row.email, row.language, titles.get(_identify(row), ""))
+        for row in (latest[key] for key in appointed_in.items())
+        if row.revoked_at is None
+    }
+
+
+def recall_titles(session: Session, campaign_id: str, requests: Sequence[SignatureRequest]) -> None:
+    """Suggest the job title that each person last had at the same company, unless the request has one.
+
+    A link shows ``may_have_title`` without a code, so it depends on who was asked and never on who answered.
+    """
+    rows = _list_requests(session, [request.member_id for request in requests])
+    titles = {_identify(row): row.title for row in rows if row.title}
+    known = {_identify(row) for row in rows if row.may_have_title or row.campaign_id != campaign_id}
+    for request in requests:
+        request.title = request.title or titles.get(_identify(request), "")
+        request.may_have_title = request.may_have_title or _identify(request) in known
+
+
+def _identify(row: Any) -> tuple[str, ...]:
+    """Return the company, address and name. Colleagues may share a mailbox."""
+    return row.member_id, row.email_key, *row.name.split()
+
+
+def _list_requests(session: Session, member_ids: Collection[str] | None) -> Sequence[Any]:
+    row = SignatureRequest
+    query = (
+        sa.select(row.member_id, row.name, row.email, row.email_key, row.language, row.title)
+        .add_columns(row.may_have_title, row.revoked_at, LETTERS.c.campaign_id)
+        .outerjoin_from(row, Round, Round.id == row.round_id)
+        .join(LETTERS, LETTERS.c.id == sa.func.coalesce(row.letter_id, Round.letter_id))
+        .where(~row.for_works, sa.true() if member_ids is None else row.member_id.in_(member_ids))
+    )
+    return session.execute(query.order_by(row.id)).all()
