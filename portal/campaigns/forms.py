@@ -38,6 +38,7 @@ class LetterOptionsForm(Form):
     )
     locations = BooleanField(_l("Print each signatory’s country or region"))
     cites_list = BooleanField(_l("Add an annex that cites the published list"))
+    recipient_language = StringField(_l("Recipient’s language"))
     contact_name = StringField(_l("Contact name"))
     contact_title = StringField(_l("Contact job title"))
     contact_email = StringField(_l("Contact email address"), render_kw={"inputmode": "email"})
@@ -51,6 +52,7 @@ class LetterOptionsForm(Form):
             return
         self.numbered.data, self.signatory_style.data = options.numbered, options.signatories.value
         self.locations.data, self.cites_list.data = options.locations, options.cites_list
+        self.recipient_language.data = options.recipient_language
         for key in CONTACT_FIELDS:
             self[f"contact_{key}"].data = options.contact.get(key, "")
 
@@ -65,6 +67,7 @@ class LetterOptionsForm(Form):
             contact,
             bool(self.locations.data),
             bool(self.cites_list.data),
+            self.recipient_language.data or "",
         )
 
     @property

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
@@ -30,7 +31,8 @@ class LetterOptions:
     """How a campaign's letters are presented. ``contact`` has the `CONTACT_FIELDS` that are not empty.
 
     With ``locations``, each signatory's country is printed beside its name. With ``cites_list``, an annex
-    cites the published list that the works were last checked against, if there is one.
+    cites the published list that the works were last checked against, if there is one. A multilingual letter
+    starts in ``recipient_language``, which is guessed if it is not one of the letter's languages.
     """
 
     numbered: bool = False
@@ -38,6 +40,7 @@ class LetterOptions:
     contact: Mapping[str, str] = field(default_factory=dict)
     locations: bool = False
     cites_list: bool = False
+    recipient_language: str = ""
 
     def as_json(self) -> dict[str, Any]:
         """Return the options that differ from the defaults, as `parse_letter_options` reads them."""
@@ -47,6 +50,7 @@ class LetterOptions:
             **({"contact": dict(self.contact)} if self.contact else {}),
             **({"locations": True} if self.locations else {}),
             **({"cites_list": True} if self.cites_list else {}),
+            **({"recipient_language": self.recipient_language} if self.recipient_language else {}),
         }
 
 
@@ -60,6 +64,7 @@ def load_letter_options(stored: Mapping[str, Any] | None) -> LetterOptions:
         stored.get("contact", {}),
         stored.get("locations", False),
         stored.get("cites_list", False),
+        stored.get("recipient_language", ""),
     )
 
 
@@ -87,6 +92,9 @@ def _iter_type_errors(value: Mapping[str, Any]) -> Iterator[FieldError]:
     if value.get("signatories", SignatoryStyle.names) not in list(SignatoryStyle):
         names = ", ".join(SignatoryStyle)
         yield FieldError("signatories", msg("Use one of these values: %(names)s.", names=names))
+    language = value.get("recipient_language", "")
+    if not isinstance(language, str) or not re.fullmatch(r"([a-z]{2,3}(-[A-Za-z0-9]{1,8}){0,4})?", language):
+        yield FieldError("recipient_language", msg("Use a language code such as en or ja."))
     contact = value.get("contact", {})
     if not isinstance(contact, Mapping):
         yield FieldError("contact", msg("Specify “contact” as a table with a “name” key."))

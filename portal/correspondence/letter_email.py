@@ -107,7 +107,8 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
     issue = get_correspondence_issue(session, act, issue_id=issue_id)
     addenda = _require_in_force(session, act, issue)
     record = issue.editions[0].projection
-    language = match_language(record.get("prevails") or record["languages"][0]) or SOURCE_LANGUAGE
+    preferred = record.get("presentation", {}).get("recipient_language") or record.get("prevails")
+    language = match_language(preferred or record["languages"][0]) or SOURCE_LANGUAGE
     supplements = [
         supplement
         for supplement in letters.list_campaign_issues(session, issue.campaign_id)
@@ -205,6 +206,7 @@ def send_letter(
         "cc": cc,
         "subject": subject,
         "note": note,
+        "verify_url": draft.issue.editions[0].projection["verify_url"],
         "is_rehearsal": draft.is_rehearsal,
         "issue_ids": [enclosure.issue_id for enclosure in draft.enclosures],
     }

@@ -87,7 +87,7 @@ def collect_campaign_stats(session: Session, act: Actor, campaign_id: str) -> Ca
     country_counts = Counter(
         registry[participant.member_id].country
         for participant in participants
-        if participant.state == "joined"
+        if participant.state == "joined" and registry[participant.member_id].country
     )
     stage_starts = timeline.get_stage_start_times(session, act, campaign)
     return CampaignStats(

@@ -114,6 +114,11 @@ class AssociationView:
         return Assurance(self.settings.get("assurance") or Assurance.strict)
 
     @property
+    def uses_japanese(self) -> bool:
+        """Whether the association writes in Japanese, has a Japanese name or says that it is in Japan."""
+        return self.language == "ja" or "ja" in self.names or self.settings.get("country") == "JP"
+
+    @property
     def calendar(self) -> str:
         """The default calendar for Japanese dates: ``western`` or ``era``."""
         return str(self.settings.get("calendar") or "western")

@@ -170,7 +170,7 @@ def _alphabetical_key(member: Nameable) -> tuple[Any, ...]:
 
 @lru_cache(maxsize=8_192)
 def _latin_key(name: str) -> tuple[int, str]:
-    folded = fold_latin(name)
+    folded = fold_latin(name).removeprefix("the ")
     return (_get_script_rank(folded[0]) if folded else 4, folded)
 
 

@@ -47,7 +47,7 @@ THRESHOLD_LABELS: Final = {
 """Labels for the names in `RULE_PRESETS`, and for the rule builder."""
 _TERM_FIELDS: Final = (
     "threshold", "abstentions", "reservations", "visibility", "officers_needed", "order_rule", "numbered",
-    "signatory_style", "locations", "cites_list", "issuers", "sign_on", "eligibility",
+    "signatory_style", "locations", "cites_list", "issuers", "sign_on", "eligibility", "recipient_language",
     *(f"contact_{key}" for key in CONTACT_FIELDS),
 )  # fmt: skip
 _RECIPIENT_DETAILS: Final = frozenset({"person", "office", "address", "recipients"})

@@ -263,7 +263,7 @@ def test_email_to_test_inbox_is_not_a_delivery_and_rehearsal_subject_is_marked(o
     mailer.configure_mailer(configured)
     office.send(house=replace(office.house, settings=replace(settings, rehearsal=True)))
     office.work()
-    assert office.received()[0]["Subject"].startswith("[予行 / REHEARSAL] ")
+    assert office.received()[0]["Subject"].startswith("[REHEARSAL] ")
 
 
 def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_message(office, monkeypatch):

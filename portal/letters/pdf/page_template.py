@@ -13,6 +13,7 @@ from typing import Any
 
 from portal.core import statements
 from portal.core.i18n.salutations import build_addressee_block
+from portal.core.i18n.stamps import localize_stamp
 from portal.letters.pdf.labels import (
     DRAFT_STAMP,
     REHEARSAL_STAMP,
@@ -88,8 +89,15 @@ class LayoutContext:
 
     @cached_property
     def languages(self) -> tuple[str, ...]:
-        """The languages in printing order. From layout 5, the prevailing one comes first."""
+        """The languages in printing order.
+
+        From layout 5, the prevailing one comes first. From layout 7, the recipient's comes before it, unless
+        that text is only an annex.
+        """
         languages, prevails = self.record["languages"], self.record.get("prevails")
+        if self.layout >= 7 and not self.annexes_translations:
+            first = self.record.get("presentation", {}).get("recipient_language")
+            return tuple(sorted(languages, key=lambda tag: (tag != first, tag != prevails)))
         return tuple(sorted(languages, key=lambda tag: tag != prevails) if self.layout >= 5 else languages)
 
     @cached_property
@@ -105,6 +113,10 @@ class LayoutContext:
     @property
     def main_language(self) -> str:
         return self.languages[0]
+
+    @property
+    def prevailing_language(self) -> str:
+        return str(self.layout >= 7 and self.record.get("prevails") or self.main_language)
 
     @property
     def size(self) -> tuple[float, float]:
@@ -129,7 +141,8 @@ class LayoutContext:
     def watermarks(self) -> tuple[str, ...]:
         """The watermarks that mark every page as a rehearsal or draft. Usually empty."""
         rehearsal = (REHEARSAL_STAMP,) if self.rehearsal else ()
-        return (*rehearsal, DRAFT_STAMP) if self.draft else rehearsal
+        stamps = (*rehearsal, DRAFT_STAMP) if self.draft else rehearsal
+        return stamps if self.layout < 7 else tuple(localize_stamp(stamp, self.languages) for stamp in stamps)
 
     @property
     def reference(self) -> str:

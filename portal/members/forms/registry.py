@@ -65,7 +65,7 @@ class MemberForm(Form):
     legal_name = StringField(_l("Legal name in another script (optional)"), [Optional(), Length(max=200)])
     name_kana = StringField(_l("Phonetic name (katakana)"), [Length(max=200)], render_kw={"lang": "ja"})
     category = StringField(_l("Category (optional)"), [Optional(), Length(max=64)])
-    country = StringField(_l("Country code"), [InputRequired(), Length(max=2)])
+    country = StringField(_l("Country code"), [Length(max=2)])
     weight = IntegerField(_l("Voting weight"), [InputRequired(), NumberRange(1, 1_000_000)], default=1)
     slug = StringField(_l("Member code"), [Length(max=64)])
     corporate_number = StringField(_l("Corporate number (法人番号)"), [Length(max=20)])
@@ -80,7 +80,7 @@ class MemberForm(Form):
         texts = {
             name: field.data or "" for name, field in self._fields.items() if isinstance(field.data, str)
         }
-        return members.member_row(texts, weight=self.weight.data)
+        return members.member_row(texts, weight=self.weight.data, default_country="")
 
     @classmethod
     def from_view(cls, view: members.MemberView) -> MemberForm:

@@ -45,14 +45,18 @@ def find_association(session: Session, _act: Actor | None) -> AssociationView | 
 
 
 def get_default_country(session: Session) -> str:
-    """Return the country of a new member: the association's, else the one that ends its address, else JP."""
+    """Return the country of a new member: the association's, else the one that ends its address.
+
+    Failing both, return JP for a Japanese association and "" (unknown) for any other.
+    """
     view = find_association(session, None)
     texts = (
         [view.settings.get("country", ""), *(lines[-1] for lines in view.address.values() if lines)]
         if view
         else []
     )
-    return next(filter(None, map(find_member_country, filter(None, texts))), "JP")
+    fallback = "JP" if view is None or view.uses_japanese else ""
+    return next(filter(None, map(find_member_country, filter(None, texts))), fallback)
 
 
 def set_association(
@@ -352,7 +356,7 @@ def list_member_categories(session: Session, act: Actor) -> tuple[str, ...]:
 def list_member_countries(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the members' countries, sorted."""
     require_permission(act, Permission.member_read)
-    return tuple(sorted({row.country for row in _select_categories_and_countries(session)}))
+    return tuple(sorted({row.country for row in _select_categories_and_countries(session)} - {""}))
 
 
 @db.prepared_query

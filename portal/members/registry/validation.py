@@ -50,7 +50,7 @@ class MemberRow:
     legal_name: str = ""
 
 
-def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
+def member_row(values: Mapping[str, str], *, weight: int = 1, default_country: str = "JP") -> MemberRow:
     """Build a normalized row from values keyed by `MEMBER_FIELDS`, without validating it."""
     text = {key: (values.get(key) or "").strip() for key in MEMBER_FIELDS}
     kind = unicodedata.normalize("NFKC", text["kind"]).casefold()
@@ -59,7 +59,7 @@ def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
         names={key: name for key, name in names.items() if name},
         reading=to_katakana(text["name_kana"]).strip(),
         category=text["category"],
-        country=unicodedata.normalize("NFKC", text["country"]).upper() or "JP",
+        country=unicodedata.normalize("NFKC", text["country"]).upper() or default_country,
         kind="company" if kind in _COMPANY else "association" if kind in _ASSOCIATION else kind,
         slug=text["slug"] or None,
         weight=weight,
@@ -114,7 +114,7 @@ def _iter_row_errors(row: MemberRow, *, require_reading: bool) -> Iterator[tuple
 
 
 def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
-    if row.country not in get_member_country_codes():
+    if row.country and row.country not in get_member_country_codes():
         yield (
             "country",
             msg("“%(code)s” is not a valid country code. Use a code such as JP, US or FR.", code=row.country),

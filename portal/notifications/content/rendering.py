@@ -6,6 +6,7 @@ context it receives:
 - ``association``: the association's name in the reader's language.
 - ``greeting(company, person)``: the salutation. The closing and the signature are added automatically.
 - ``button(label, path)``, ``facts((label, value), …)``, ``quote(text)`` and ``show_code(value)``: blocks.
+- ``show_link(url)``: a link to a URL that the application built, never one that a user wrote.
 - ``letter_button(label, path)``: a button that opens the reader's personal link if there is one, else *path*.
 - ``base_url``: a line that starts with it becomes a link, or the button if the email has no other.
 - ``attached``: whether the message's stored files are attached. ``attach_text(name, text)`` adds a text file.
@@ -114,6 +115,9 @@ class _TemplateHelpers:
     def show_code(self, value: str) -> str:
         return self._add(Code(value))
 
+    def show_link(self, url: str) -> str:
+        return self._add(Link(url))
+
     def attach_text(self, name: str, text: str) -> str:
         self.text_files[name] = text
         return ""
@@ -167,6 +171,7 @@ def render_message(
         "facts": helpers.facts,
         "quote": helpers.quote,
         "show_code": helpers.show_code,
+        "show_link": helpers.show_link,
         "attach_text": helpers.attach_text,
     }
     try:

@@ -12,8 +12,8 @@ A frame is JSON, with texts keyed by language:
 - ``schedule``: False if the campaign collects no works lists, otherwise absent (see `has_schedule`).
 - ``assurance``: ``standard``, or absent at Strict (see `get_assurance`).
 - ``delivery`` (empty unless the letter comes from the template).
-- ``presentation`` (``numbered``, ``signatories``, ``locations``, ``spelling``) and ``contact``, unless
-  default.
+- ``presentation`` (``numbered``, ``signatories``, ``locations``, ``spelling``, ``recipient_language``) and
+  ``contact``, unless default.
 - ``issuers``: the ``member`` id and ``names`` of each joint issuer on the roll, in order, if any.
 - ``published_list``: the ``check`` id, ``name``, ``source``, ``date``, ``sha256``, ``rows`` and
   ``method`` of the list that an annex cites, if any (`portal.signoffs.schedule.marks`).
@@ -52,6 +52,7 @@ from portal.signoffs import consents
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import Round, Visibility
 from portal.signoffs.rounds import coalition
+from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from portal.signoffs.schedule.marks import describe_current_list
 from portal.works import service as works
 
@@ -108,6 +109,8 @@ def build_frame(
     )
     issuers = [{"member": line.member_id, "names": dict(line.names)} for line in issuer_lines]
     cited_list = campaign.letter_options.cites_list and describe_current_list(session, campaign)
+    language = choose_recipient_language(letter, campaign.addressee, campaign.letter_options.recipient_language)
+    options = replace(campaign.letter_options, recipient_language="" if language == letter.prevails else language)
     return {
         "format": FORMAT,
         "layout": layouts.CURRENT,
@@ -117,7 +120,7 @@ def build_frame(
         "delivery": dict(letter.brief.get("delivery") or {}),
         **({} if campaign.collects_works else {"schedule": False}),
         **{key: letter.brief[key] for key in ("paper", "translation") if letter.brief.get(key)},
-        **build_option_keys(campaign.letter_options, letter.brief),
+        **build_option_keys(options, letter.brief),
         **({"issuers": issuers} if issuers else {}),
         **({"published_list": cited_list} if cited_list else {}),
         "order": str(campaign.order_rule),

@@ -78,6 +78,9 @@ def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[Flo
     columns = 2 if len(officers) > 1 else 1
     left = WIDTH + _GUTTER - columns * (_COLUMN_WIDTH + _GUTTER) if language == "ja" else 0.0
     if not letter.joint_issuers:
+        if letter.layout >= 7:  # Move the block left until the name fits on one line.
+            name_width = get_serif_family(language, bold=True).width(name) * SIZE / 1000
+            left = max(0.0, min(left, WIDTH - name_width - 1))
         yield build_paragraph(
             _label("behalf", language, name) if letter.shows_labels(language) else name,
             language,
@@ -103,13 +106,21 @@ def _describe_issuer(letter: LayoutContext, language: str, member: Mapping[str, 
     return {**person, "organisation": name, "recorded": member.get("recorded")}
 
 
+def _wrap_name(letter: LayoutContext, name: str, style: FontFamily) -> list[str]:
+    """Wrap an organisation's name to a column. From layout 7, avoid a last line of one or two characters."""
+    lines = wrap_to_width(name, style, SIZE, _COLUMN_WIDTH)
+    if letter.layout >= 7 and len(lines) > 1 and len(lines[-1]) <= 2:
+        return wrap_to_width(name, style, SIZE, _COLUMN_WIDTH - 3 * SIZE)
+    return lines
+
+
 def _build_row(
     letter: LayoutContext, language: str, officers: Sequence[Officer], left: float, *, has_seal: bool
 ) -> DrawingBlock:
     style, bold = get_serif_family(language), get_serif_family(language, bold=True)
     captions = [_list_caption_lines(letter, language, officer) for officer in officers]
     headings = [
-        wrap_to_width(officer["organisation"], bold, SIZE, _COLUMN_WIDTH) if "organisation" in officer else []
+        _wrap_name(letter, officer["organisation"], bold) if "organisation" in officer else []
         for officer in officers
     ]
     heading_height = _LEADING * max(map(len, headings), default=0)

@@ -117,6 +117,10 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "log": {"en": "Log", "ja": "記録簿"},
     "log_key": {"en": "Public key of the log", "ja": "記録簿の公開鍵"},
     "certificate": {"en": "Seal certificate", "ja": "eシールの証明書"},
+    "own_certificate": {
+        "en": "{association} (self-made, not a qualified certificate)",
+        "ja": "{association}（自己作成。適格な証明書ではありません）",
+    },
     "fingerprint": {"en": "Certificate fingerprint", "ja": "フィンガープリント"},
     "hashes": {
         "en": "A hash identifies a document without disclosing it: any change to the document changes its"
@@ -257,6 +261,15 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
     yield _join_sentences(language, *check_keys, document=letter.noun), 0
 
 
+def _describe_certificate(letter: LayoutContext, language: str) -> str:
+    """Return the certificate's subject. A self-made one predates setup, so it lacks the association's name."""
+    seal = letter.record["seal"]
+    if letter.layout < 7 or not seal.get("self_made"):
+        return str(seal.get("subject") or "")
+    name = letter.get_localized(letter.record["association"]["names"], language)
+    return _label("own_certificate", language, association=name)
+
+
 def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
     record, language = letter.record, letter.label_languages[0]
     seal, log = record["seal"], record["log"]
@@ -271,7 +284,7 @@ def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
         ("record_hash", record.get("commitment")),
         ("log", log.get("origin")),
         ("log_key", log.get("vkey")),
-        ("certificate", seal.get("subject")),
+        ("certificate", _describe_certificate(letter, language)),
         ("fingerprint", seal.get("fingerprint")),
     ]
     family = get_sans_family(language)
