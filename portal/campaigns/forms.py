@@ -14,7 +14,7 @@ from portal.campaigns.recipients import remove_recipients
 from portal.web.forms import Form
 
 ORDER_LABELS: dict[str, Any] = {
-    "gojuon": _l("Japanese syllabary order (五十音順)"),
+    "gojuon": _l("Japanese syllabary order"),
     "alphabetical": _l("Alphabetical by English name"),
     "category": _l("By category"),
     "associations_first": _l("Japanese syllabary order, with associations first"),

@@ -11,6 +11,7 @@ import uharfbuzz as hb
 from PIL import Image
 
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
+from portal.core.i18n.stamps import localize_stamp
 from portal.letters.dto import PublicLetterPage
 from portal.lib.pdf.text.characters import split_clusters
 from portal.lib.pdf.text.font_fallback import FontFamily, get_font_family
@@ -55,7 +56,7 @@ def build_preview_text(page: PublicLetterPage, works: int, language: str) -> Pre
     ]
     parts += [msg_plural("%(n)s work listed", "%(n)s works listed", works)] if works else []
     parts = parts if page.sequel.stands else [msg("This letter is no longer in effect.")]
-    stamp = "予行 / REHEARSAL  " if record["rehearsal"] else ""
+    stamp = localize_stamp("予行 / REHEARSAL  ", record["languages"]) if record["rehearsal"] else ""
     return PreviewText(
         language,
         stamp + get_localized_text(record["association"]["names"], language),

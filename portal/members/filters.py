@@ -18,7 +18,9 @@ SIGNATORY_LABELS: Final[Mapping[str, LazyMessage]] = {
 }
 
 
-def build_member_table_spec(categories: Collection[str], countries: Collection[str]) -> TableSpec:
+def build_member_table_spec(
+    categories: Collection[str], countries: Collection[str], *, with_readings: bool = True
+) -> TableSpec:
     """Return the table specification for the member list."""
     return TableSpec(
         columns=(
@@ -27,7 +29,7 @@ def build_member_table_spec(categories: Collection[str], countries: Collection[s
             TableColumn("category", msg("Category")),
             TableColumn("country", msg("Country")),
             TableColumn("weight", msg("Voting weight"), numeric=True, falls=True),
-            TableColumn("reading", msg("Phonetic name (katakana)")),
+            *([TableColumn("reading", msg("Phonetic name (katakana)"))] if with_readings else []),
         ),
         sort="name",
         choices=(
@@ -39,7 +41,7 @@ def build_member_table_spec(categories: Collection[str], countries: Collection[s
             TableFilter("country", msg("Country"), tuple((country, country) for country in countries)),
             TableFilter("signatory", msg("Signer"), tuple(SIGNATORY_LABELS.items())),
         ),
-        text=msg("Search by name, phonetic name or code"),
+        text=msg("Search by name, phonetic name or code") if with_readings else msg("Search by name or code"),
         text_name="search",
     )
 

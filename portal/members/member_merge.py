@@ -140,7 +140,7 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
     if duplicate.kind is not survivor.kind:
         blockers.append(msg("You cannot merge an association with a company."))
     for name, duplicate_value, survivor_value in (
-        (msg("Corporate number (法人番号)"), duplicate.corporate_number, survivor.corporate_number),
+        (msg("Japanese corporate number"), duplicate.corporate_number, survivor.corporate_number),
         (msg("LEI"), duplicate.lei, survivor.lei),
     ):
         if duplicate_value and survivor_value:
@@ -159,7 +159,7 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
 def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessage]:
     labels = {
         "slug": msg("Member code"),
-        "corporate_number": msg("Corporate number (法人番号)"),
+        "corporate_number": msg("Japanese corporate number"),
         "lei": msg("LEI"),
         "contact_email": msg("Legal department email address"),
         "reading": msg("Phonetic name (katakana)"),

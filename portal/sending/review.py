@@ -248,8 +248,8 @@ def _check_email(
 def _check_locations(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
     """Warn if the letter would print the default country for companies that are not members yet."""
     new_count = sum(match.member is None for match in review.matches)
-    if new_count and review.frame.get("presentation", {}).get("locations"):
-        country = members.get_default_country(session)
+    prints_countries = review.frame.get("presentation", {}).get("locations")
+    if new_count and prints_countries and (country := members.get_default_country(session)):
         message = msg_plural(
             "%(n)s company is not in the member list yet, so %(country)s will be printed as its "
             "country. If that is wrong, add it under “Members” before you send the letter.",

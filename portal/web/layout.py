@@ -46,7 +46,7 @@ bp = Blueprint("shell", __name__)
 
 LANGUAGE_NAMES: Mapping[str, str] = {tag: get_native_language_name(tag) for tag in LANGUAGES}
 """Each language's native name, by tag."""
-CALENDAR_CHOICES = [("western", _l("Western calendar (2026年)")), ("era", _l("Japanese calendar (令和8年)"))]
+CALENDAR_CHOICES = [("western", _l("Western calendar (2026)")), ("era", _l("Japanese calendar (Reiwa 8)"))]
 """The form choices for the calendar used in Japanese dates."""
 
 
@@ -139,6 +139,11 @@ def list_navigation_items() -> list[NavigationItem]:
     ]
 
 
+def shows_japanese() -> bool:
+    """Return True if the page or the association is Japanese, so that Japanese fields and labels belong."""
+    return current_language() == "ja" or getattr(get_hooks(), "uses_japanese", lambda: True)()
+
+
 def get_current_section() -> str | None:
     """Return the endpoint of the navigation link that the current page belongs to, if any."""
     endpoint = request.endpoint or ""
@@ -189,6 +194,7 @@ def init(app: Flask, settings: Settings) -> None:
         validate_local_path=validate_local_path,
         seat_field=render_seat_field,
         languages=LANGUAGE_NAMES,
+        shows_japanese=shows_japanese,
         rehearsal=settings.rehearsal,
         demo=settings.demo,
         is_demo_available=is_demo_available,

@@ -242,7 +242,7 @@ def test_form_preselects_no_naming_and_keeps_input_when_language_changes(office,
     page = Page(visitor.client, visitor.response)
     assert page.value("naming") is None
     typed = DETAILS | {"naming": "unnamed"}
-    page = page.press("日本語", **typed)
+    page = page.press("Japanese", **typed)
     assert {name: page.value(name) for name in typed} == typed
     assert (page.html.get("lang"), list_states(office)) == ("ja", [])
 

@@ -50,7 +50,10 @@ class MemberEntry(RequestModel):
     category: Annotated[str, Field(max_length=64, examples=["animation"])] = ""
     country: Annotated[
         str | None,
-        Field(pattern="^([A-Z]{2})?$", description="An ISO 3166-1 code. Defaults to the association's country, if known."),
+        Field(
+            pattern="^([A-Z]{2})?$",
+            description="An ISO 3166-1 code. Defaults to the association's country, if known.",
+        ),
     ] = None
     weight: Annotated[int, Field(ge=1, le=1_000_000), ACCEPT_WHOLE_FLOAT] = 1
     corporate_number: ShortText | None = None
@@ -66,7 +69,9 @@ class MemberEntry(RequestModel):
             "name_kana": self.reading,
             "country": self.country,
         }
-        return members.member_row(self.model_dump(exclude={"weight"}) | cells, weight=self.weight, default_country=default_country)
+        return members.member_row(
+            self.model_dump(exclude={"weight"}) | cells, weight=self.weight, default_country=default_country
+        )
 
 
 class Member(ResponseModel):

@@ -34,7 +34,7 @@ ERROR_FIELD_LABELS: Final[Mapping[str, LazyMessage]] = {
     "consent": msg("Listing"),
     "contact": msg("Email address for replies"),
     "contact_email": msg("Legal department email address"),
-    "corporate_number": msg("Corporate number (法人番号)"),
+    "corporate_number": msg("Japanese corporate number"),
     "corrections": msg("Editorial corrections"),
     "country": msg("Country"),
     "days": msg("Validity period (days)"),

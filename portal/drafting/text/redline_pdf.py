@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.i18n.stamps import localize_stamp
 from portal.drafting.text.redline import DiffKind, DiffPiece, RedlineRow
 from portal.lib.pdf.canvas import (
     BLACK,
@@ -87,7 +88,9 @@ class RedlinePdfContent:
 def render_redline_pdf(printed: RedlinePdfContent) -> bytes:
     """Render the redline as a tagged PDF. Characters that no font covers are printed as 〓."""
     metadata = PdfMetadata(
-        title=f"{REHEARSAL} {printed.title}" if printed.rehearsal else printed.title,
+        title=f"{localize_stamp(REHEARSAL, printed.new.document.languages)} {printed.title}"
+        if printed.rehearsal
+        else printed.title,
         author=str(get_localized_text(printed.association, printed.style.language)),
         language=printed.style.language,
         made_at=printed.new.published_at,
@@ -262,7 +265,8 @@ def _draw_header_and_footer(content: RedlinePdfContent, canvas: PdfCanvas, page:
     with canvas.artifact("Pagination"):
         if content.rehearsal:
             font, red = get_sans_family("ja"), COLOURS[DiffKind.removed]
-            canvas.draw_text(PAGE[0] / 2, PAGE[1] - 32, REHEARSAL, 10, style=font, align="centre", colour=red)
+            stamp = localize_stamp(REHEARSAL, content.new.document.languages)
+            canvas.draw_text(PAGE[0] / 2, PAGE[1] - 32, stamp, 10, style=font, align="centre", colour=red)
         if page > 1:
             canvas.draw_text(FRAME.left, PAGE[1] - 52, content.title, 8.5, style=style, colour=GREY)
         footer = content.translate(msg("Page %(page)s of %(pages)s", page=page, pages=pages))

@@ -44,9 +44,9 @@ LAW_LABELS: Final[Mapping[str, LazyMessage]] = {
     "us": msg("United States"),
 }
 TONE_CHOICES: Final[Mapping[Tone, LazyMessage]] = {
-    Tone.request: msg("Request letter (要望書): the usual first letter"),
-    Tone.notice: msg("Formal notice (申入書): a letter calling on the recipient to act"),
-    Tone.warning: msg("Warning letter (警告書): the last letter before further action"),
+    Tone.request: msg("Request letter: the usual first letter"),
+    Tone.notice: msg("Formal notice: a letter calling on the recipient to act"),
+    Tone.warning: msg("Warning letter: the last letter before further action"),
 }
 PUBLICATION_CHOICES: Final[Mapping[Publication, LazyMessage]] = {
     Publication.nothing: msg("Nothing"),

@@ -80,7 +80,7 @@ class WizardState:
 
     @property
     def languages(self) -> tuple[str, ...]:
-        return get_brief_languages(self.parts)
+        return get_brief_languages(self.parts, self.known.default_languages)
 
     @property
     def is_complete(self) -> bool:
@@ -101,6 +101,7 @@ def get_wizard_state(session: Session, act: Actor, *, campaign_id: str) -> Wizar
     }
     clauses = tuple(load_current_clauses(session))
     parts = {step: stored.answers for step, stored in saved.items() if stored.answers}
+    association = members.find_association(session, act)
     context = WizardContext(
         title=campaign.title,
         addressee=campaign.addressee,
@@ -108,6 +109,7 @@ def get_wizard_state(session: Session, act: Actor, *, campaign_id: str) -> Wizar
         members=_load_members(session, campaign_id),
         clauses=tuple(clause for clause in clauses if check_clause_usable(clause, act.at.date()) is None),
         jurisdictions=tuple(parts.get(WizardStep.law, {}).get("jurisdictions", ())),
+        default_languages=("en",) if association and not association.uses_japanese else (),
     )
     errors = validate_steps(parts, context, clauses, on=act.at.date())
     return WizardState(saved, context, errors, sum(stored.version for stored in saved.values()))

@@ -103,11 +103,12 @@ class WizardContext:
     members: tuple[WizardMember, ...]
     clauses: tuple[Clause, ...]
     jurisdictions: tuple[str, ...] = ()
+    default_languages: tuple[str, ...] = ()
 
 
-def get_brief_languages(parts: WizardAnswers) -> tuple[str, ...]:
-    """Return the chosen languages (by default all), with the addressee's language first."""
-    selected = parts.get(WizardStep.tone, {}).get("languages") or ()
+def get_brief_languages(parts: WizardAnswers, default: tuple[str, ...] = ()) -> tuple[str, ...]:
+    """Return the chosen languages (else *default*, else all), with the addressee's language first."""
+    selected = parts.get(WizardStep.tone, {}).get("languages") or default
     codes = [language for language in dict.fromkeys(selected) if LANGUAGE.fullmatch(language)] or LANGUAGES
     addressee_language = (parts.get(WizardStep.addressee, {}).get("addressee") or {}).get("language")
     return tuple(sorted(codes, key=lambda language: language != addressee_language))
@@ -144,7 +145,7 @@ def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple
 
 def assemble_brief(parts: WizardAnswers, known: WizardContext) -> dict[str, Any]:
     """Combine all steps and the campaign data into the brief's JSON, which may be incomplete."""
-    languages = get_brief_languages(parts)
+    languages = get_brief_languages(parts, known.default_languages)
     value: dict[str, Any] = {"format": FORMAT}
     for part in parts.values():
         value |= _filter_languages(part, languages)

@@ -14,6 +14,7 @@ from datetime import datetime
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.stamps import localize_stamp
 
 LANGUAGES: Final = ("en", "ja")
 README: Final = "README.txt"
@@ -100,7 +101,7 @@ def _render_readme_section(
 
     lines = [translate(msg("Document bundle for letter %(reference)s", reference=reference)), ""]
     if rehearsal:
-        lines += ["予行 / REHEARSAL", ""]
+        lines += [localize_stamp("予行 / REHEARSAL", [language]), ""]
     for folder, description in FOLDERS.items():
         paths = [path for path in digests if path.startswith(f"{folder}/")]
         if paths:

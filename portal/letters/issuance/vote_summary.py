@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import SOURCE_LANGUAGE, match_language, msg
 from portal.identity import service as identity
 from portal.letters import timeline
 from portal.letters.record.schema import ScheduledWork
@@ -50,6 +50,7 @@ def build_vote_summary(
     round_ = signoffs.get_round_unchecked(session, frozen.round_id)
     conditions = () if frozen.rule["condition"] == NO_MINIMUM else frozen.verdict.conditions
     answers = tally.current_signoffs(session, frozen.round_id, act.at)
+    wordings = tuple(dict.fromkeys(match_language(code) or SOURCE_LANGUAGE for code in languages))
     return {
         "opened_at": _format_utc(round_.opened_at),
         "deadline": _format_utc(round_.deadline),
@@ -62,25 +63,28 @@ def build_vote_summary(
         "works": summarize_works(listed),
         "amendments": summarize_amendments(round_.amendments),
         "answers": {
-            signoff.member_id: summarize_answer(signoff, languages[0])
+            signoff.member_id: _summarize_in_languages(signoff, wordings)
             for signoff in (
                 *answers.values(),
                 *frozen.signoffs,
                 *(supporter.signoff for supporter in supporters),
             )
         }
-        | (_summarize_deferred(session, round_.id, languages[0]) if round_.collects_late_signatures else {}),
+        | (_summarize_deferred(session, round_.id, wordings) if round_.collects_late_signatures else {}),
         "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
         **_summarize_history(session, act, frozen.campaign_id, languages),
         **_summarize_procedure(session, frozen),
         **_summarize_extensions(session, frozen.round_id),
-        **_summarize_voided(session, frozen.round_id, languages[0]),
+        **_summarize_voided(session, frozen.round_id, wordings),
     }
 
 
-def _summarize_deferred(session: Session, round_id: str, language: str) -> dict[str, Any]:
+def _summarize_deferred(session: Session, round_id: str, languages: Sequence[str]) -> dict[str, Any]:
     """Return the deferred signatures as answers, so that the certificate does not call them missing."""
-    evidence = [[msg("Answer").render(language), msg("Left for the next supplement").render(language)]]
+    evidence = [
+        [msg("Answer").render(language), msg("Left for the next supplement").render(language)]
+        for language in languages
+    ]
     answers = tally.get_latest_answers_for(session, round_id, get_deferrals(session, round_id))
     return {key: {"digest": signoff.digest, "evidence": evidence} for key, signoff in answers.items()}
 
@@ -94,13 +98,14 @@ def _summarize_extensions(session: Session, round_id: str) -> dict[str, Any]:
     return {"extensions": extensions} if extensions else {}
 
 
-def _summarize_voided(session: Session, round_id: str, language: str) -> dict[str, Any]:
+def _summarize_voided(session: Session, round_id: str, languages: Sequence[str]) -> dict[str, Any]:
     """Return the ``voided`` approvals, if any: each like an answer, with the member's ``names``."""
     voided = []
     for entry in list_voided_approvals(session, round_id):
-        summary = summarize_answer(entry.approval, language)
-        rows = labels.describe_voiding(entry.voiding.act, language)
-        summary["evidence"] += [[name.render(language), value] for name, value in rows]
+        summary = _summarize_in_languages(entry.approval, languages)
+        for language in languages:
+            rows = labels.describe_voiding(entry.voiding.act, language)
+            summary["evidence"] += [[name.render(language), value] for name, value in rows]
         voided.append({**summary, "names": dict(entry.approval.act["member"]["names"])})
     return {"voided": voided} if voided else {}
 
@@ -122,6 +127,12 @@ def _summarize_procedure(session: Session, frozen: IssuanceSnapshot) -> dict[str
             if line.added_at is not None
         ],
     }
+
+
+def _summarize_in_languages(signoff: SignoffView, languages: Sequence[str]) -> dict[str, Any]:
+    """Return `summarize_answer` with the evidence in each language in turn."""
+    evidence = [row for language in languages for row in summarize_answer(signoff, language)["evidence"]]
+    return {"digest": signoff.digest, "evidence": evidence}
 
 
 def summarize_answer(one: SignoffView, language: str) -> dict[str, Any]:
@@ -154,7 +165,7 @@ def _summarize_territories(session: Session, frozen: IssuanceSnapshot) -> dict[s
     )
     return {
         "works": dict(stats.territories),
-        "worldwide": stats.worldwide,
+        "worldwide": stats.worldwide + stats.silent,  # A blank territory claims the whole world.
         "members": dict(members_by_country),
     }
 

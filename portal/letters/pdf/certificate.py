@@ -14,7 +14,6 @@ from typing import Any
 from portal.core.digest import canonical_json, digest_of
 from portal.letters.pdf.certificate_charts import layout_certificate_charts, replace_unprintable
 from portal.letters.pdf.labels import (
-    REHEARSAL_STAMP,
     format_count,
     format_letter_date,
     format_utc_time,
@@ -65,7 +64,7 @@ def render_certificate_pdf(record: Mapping[str, Any], images: Iterable[PdfImage]
     letter = _CertificateContext(record, {image.digest: image for image in images})
     title = f"{label('certificate', letter.main_language)} {letter.reference}"
     metadata = PdfMetadata(
-        title=f"{REHEARSAL_STAMP} {title}" if letter.rehearsal else title,
+        title=f"{letter.watermarks[0]} {title}" if letter.rehearsal else title,
         author=str(letter.get_localized(record["association"]["names"], letter.main_language)),
         language=letter.main_language,
         made_at=datetime.combine(letter.day, time(), UTC),

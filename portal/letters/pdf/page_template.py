@@ -116,7 +116,7 @@ class LayoutContext:
 
     @property
     def prevailing_language(self) -> str:
-        return str(self.layout >= 7 and self.record.get("prevails") or self.main_language)
+        return str((self.layout >= 7 and self.record.get("prevails")) or self.main_language)
 
     @property
     def size(self) -> tuple[float, float]:

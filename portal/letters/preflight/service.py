@@ -30,6 +30,7 @@ from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
 from portal.letters.preflight import disclosure, layout, publication
 from portal.letters.preflight.contents import LetterContents, count_contents
+from portal.letters.preflight.countries import check_countries
 from portal.letters.preflight.findings import OVERDUE, Finding
 from portal.letters.preflight.planned import build_planned_record
 from portal.letters.preflight.supporters import check_duplicates, check_entries, check_resending
@@ -171,6 +172,7 @@ def check_planned_letter(
     return (
         *findings,
         *check_duplicates(session, full),
+        *check_countries(session, full),
         *(() if original else check_resending(session, planned.letter.id)),
     )
 
@@ -250,7 +252,7 @@ def check_snapshot(
         opened_on=view.opened_at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).date(),
         seal=check_seal(house, act.at, is_final=is_final),
     )
-    findings = (*findings, *check_duplicates(session, full, frozen.round_id))
+    findings = (*findings, *check_duplicates(session, full, frozen.round_id), *check_countries(session, full))
     record = publication.apply_publication_choice(full, choice)
     if record != full:  # A letter without names omits more of its exhibits.
         omit_exhibit_urls(record, works)

@@ -68,7 +68,7 @@ class MemberForm(Form):
     country = StringField(_l("Country code"), [Length(max=2)])
     weight = IntegerField(_l("Voting weight"), [InputRequired(), NumberRange(1, 1_000_000)], default=1)
     slug = StringField(_l("Member code"), [Length(max=64)])
-    corporate_number = StringField(_l("Corporate number (法人番号)"), [Length(max=20)])
+    corporate_number = StringField(_l("Japanese corporate number"), [Length(max=20)])
     lei = StringField("LEI", [Length(max=20)])
     contact_email = StringField(_l("Legal department email address"), [Length(max=320)])
     shown = HiddenField()

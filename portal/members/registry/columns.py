@@ -124,7 +124,7 @@ _FIELDS: Final = (
          "票数", "口数"),
     ),
     TableField(
-        "corporate_number", msg("Corporate number (法人番号)"),
+        "corporate_number", msg("Japanese corporate number"),
         ("corporate_number", "corporate number", "法人番号"),
     ),
     TableField(

@@ -198,7 +198,9 @@ def _plan_line(
         and imported[column] not in {before[column], clean_cell(column, before[column])}
     )
     after = before | {change.column: change.after for change in changes}
-    return ImportLine(number, member_row(after, weight=int(after["weight"]), default_country=""), member, changes)
+    return ImportLine(
+        number, member_row(after, weight=int(after["weight"]), default_country=""), member, changes
+    )
 
 
 def _find_conflicts(

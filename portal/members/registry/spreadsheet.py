@@ -66,9 +66,7 @@ def read_members_csv(data: bytes, choices: ImportChoices | None = None) -> Parse
     except ReadError as error:
         return ParsedMembersFile(problems=(FieldError(f"line {error.line or 1}", error.sentence),))
     if table.missing:
-        message = msg(
-            "No column of member names was found. Give that column the heading “Company name” or “会社名”."
-        )
+        message = msg("No column of member names was found. Give that column the heading “Company name”.")
         parsed = ParsedMembersFile(
             problems=(FieldError("line 1", message),), report=table.build_report(failed=len(table.lines))
         )

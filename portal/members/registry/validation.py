@@ -130,7 +130,7 @@ def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
     ):
         yield (
             "corporate_number",
-            msg("Enter a valid 13-digit corporate number (法人番号)."),
+            msg("Enter a valid 13-digit corporate number."),
         )
     if row.lei is not None and not (len(row.lei) == 20 and lei_number.is_valid(row.lei)):
         yield "lei", msg("Enter a valid 20-character LEI.")

@@ -78,11 +78,9 @@ def review(letter_id: str) -> ResponseReturnValue:
         )
     form.shown.data = saved_form.encode_terms()
     editor = _read_rule(form, letter_review)
-    # New members get a default country. If locations were just turned on, show them before sending.
+    # If locations were just turned on, show any default countries before sending.
     must_confirm_countries = (
-        form.locations.data
-        and not saved_form.locations.data
-        and not all(match.member for match in letter_review.matches)
+        form.locations.data and not saved_form.locations.data and _has_default_countries(letter_review)
     )
     is_sending = bool({"send", "circulate"} & set(request.form))
     if editor.complete and ("save_options" in request.form or (is_sending and must_confirm_countries)):
@@ -99,6 +97,13 @@ def review(letter_id: str) -> ResponseReturnValue:
         except PortalError as error:
             editor.problems, editor.status = to_form_errors(error), error.status
     return _render_review(act, form, letter_review, editor)
+
+
+def _has_default_countries(letter_review: service.Review) -> bool:
+    """Return True if a company is new, or may be in Japan only because earlier releases assumed so."""
+    return not all(match.member for match in letter_review.matches) or any(
+        line.country == "JP" and "ja" not in line.names for line in letter_review.lines
+    )
 
 
 def _build_form(

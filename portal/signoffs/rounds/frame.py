@@ -109,8 +109,12 @@ def build_frame(
     )
     issuers = [{"member": line.member_id, "names": dict(line.names)} for line in issuer_lines]
     cited_list = campaign.letter_options.cites_list and describe_current_list(session, campaign)
-    language = choose_recipient_language(letter, campaign.addressee, campaign.letter_options.recipient_language)
-    options = replace(campaign.letter_options, recipient_language="" if language == letter.prevails else language)
+    language = choose_recipient_language(
+        letter, campaign.addressee, campaign.letter_options.recipient_language
+    )
+    options = replace(
+        campaign.letter_options, recipient_language="" if language == letter.prevails else language
+    )
     return {
         "format": FORMAT,
         "layout": layouts.CURRENT,

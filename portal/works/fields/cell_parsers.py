@@ -305,9 +305,7 @@ def _describe_date_error(error: dates.DateError, text: str) -> LazyMessage:
         )
     if isinstance(error, dates.ImpossibleDateError):
         return msg("“%(text)s” is not a valid date.", text=text)
-    return msg(
-        "“%(text)s” is not a valid date. Use a format such as 2012, 2012-04-13 or 平成24年.", text=text
-    )
+    return msg("“%(text)s” is not a valid date. Use a format such as 2012 or 2012-04-13.", text=text)
 
 
 def parse_ownership_share(given: str, *, percent: bool = False) -> Fraction | None:

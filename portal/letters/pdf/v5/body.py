@@ -246,7 +246,9 @@ def _layout_precedence_clause(letter: LayoutContext, layout: LetterText) -> Iter
             "translated" if letter.annexes_translations else "prevails",
             locale,
             languages=label("and", locale).join(get_language_name(tag, locale) for tag in listed_languages),
-            prevailing=get_language_name(letter.main_language if letter.annexes_translations else letter.prevailing_language, locale),
+            prevailing=get_language_name(
+                letter.main_language if letter.annexes_translations else letter.prevailing_language, locale
+            ),
             annex=_get_translation_annex(letter, 0),
             document=letter.noun,
             both="Both" if len(listed_languages) == 2 else "All",
