@@ -67,6 +67,7 @@ def create_hooks(installation: Installation) -> Hooks:
         can_see=can_see,
         save_language=save_language,
         get_default_calendar=get_default_calendar,
+        uses_japanese=_uses_japanese,
         get_default_time_zone=partial(get_default_time_zone, installation.settings),
         read_retention_period=read_retention_period,
         list_missing_exhibits=list_missing_exhibits,
@@ -156,6 +157,11 @@ def get_association_context() -> dict[str, Any]:
         "association_contact": association.contact if association else "",
         "association_logo": association.images.get("logo") if association else None,
     }
+
+
+def _uses_japanese() -> bool:
+    association = _get_association()
+    return association is None or association.uses_japanese
 
 
 def get_default_calendar() -> str:

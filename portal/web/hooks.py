@@ -74,6 +74,9 @@ class Hooks:
         None
     )
 
+    # Whether the association works in Japanese (`AssociationView.uses_japanese`)
+    uses_japanese: Callable[[], bool] = lambda: True
+
 
 def get_hooks() -> Hooks:
     """Return the current application's hooks."""

@@ -141,7 +141,7 @@ def list_navigation_items() -> list[NavigationItem]:
 
 def shows_japanese() -> bool:
     """Return True if the page or the association is Japanese, so that Japanese fields and labels belong."""
-    return current_language() == "ja" or getattr(get_hooks(), "uses_japanese", lambda: True)()
+    return current_language() == "ja" or get_hooks().uses_japanese()
 
 
 def get_current_section() -> str | None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import io
 import re
 import zipfile
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from typing import Final
 
@@ -82,13 +82,15 @@ def get_safe_extension(file_name: str) -> str:
     return f".{match[1].lower()}" if match else ""
 
 
-def build_readme(reference: str, digests: Mapping[str, str], *, rehearsal: bool) -> bytes:
-    """Build the English and Japanese README that lists the files and explains how to verify them.
+def build_readme(
+    reference: str, digests: Mapping[str, str], *, rehearsal: bool, languages: Iterable[str] = LANGUAGES
+) -> bytes:
+    """Build the README that lists the files and explains how to verify them.
 
     *digests* is keyed by path within the bundle.
     """
     parts = [
-        _render_readme_section(reference, digests, language, rehearsal=rehearsal) for language in LANGUAGES
+        _render_readme_section(reference, digests, language, rehearsal=rehearsal) for language in languages
     ]
     return ("\n" + "=" * 78 + "\n\n").join(parts).encode("utf-8")
 

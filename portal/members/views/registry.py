@@ -39,6 +39,7 @@ from portal.web.imports import (
     read_import_choices,
     read_previous_choices,
 )
+from portal.web.layout import shows_japanese
 from portal.web.responses import flash_and_redirect, flash_message, make_download_response
 
 
@@ -70,7 +71,9 @@ def _get_signers(member_ids: list[str] | None) -> Mapping[str, object]:
 
 def _get_table(act: Actor) -> TableListing:
     spec = filters.build_member_table_spec(
-        db.read(members.list_member_categories, act), db.read(members.list_member_countries, act)
+        db.read(members.list_member_categories, act),
+        db.read(members.list_member_countries, act),
+        with_readings=shows_japanese(),
     )
     return get_table_listing(spec)
 

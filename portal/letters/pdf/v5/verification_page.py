@@ -262,7 +262,7 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
 
 
 def _describe_certificate(letter: LayoutContext, language: str) -> str:
-    """Return the certificate's subject. A self-made one predates setup, so it lacks the association's name."""
+    """Return the certificate's subject. A self-made one predates setup, so name the association."""
     seal = letter.record["seal"]
     if letter.layout < 7 or not seal.get("self_made"):
         return str(seal.get("subject") or "")
