@@ -43,6 +43,7 @@ EXEMPT_ENDPOINTS = {
     "sending.preview": "a draft PDF, always a download",
     "signoffs.heard_file": "evidence of an offline answer, always a download",
     "letters.signer_preview": "a PDF of the letter's text",
+    "letters.stage_preview": "a PDF of the letter's text",
     "letters.link_preview": "a PDF of the letter's text",
     **dict.fromkeys(
         ("signoffs.link", "signoffs.link_code", "signoffs.delegate", "signoffs.request_works"),

@@ -21,7 +21,9 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting.text.document import Document
 from portal.letters.installation import Installation
+from portal.letters.issuance.approval import DraftTerms
 from portal.letters.issuance.snapshot import build_expected_issuers, complete_delivery
+from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.pdf.letter import render_letter_pdf, render_text_pdf
 from portal.letters.preflight import service as preflight
 from portal.letters.preflight.findings import OVERDUE, reject_blocking
@@ -31,6 +33,7 @@ from portal.letters.record.presentation import describe_presentation
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.rounds import closing
+from portal.signoffs.rounds.frame import has_schedule
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, TaskFile, TaskHandler, TaskProgress, TaskResult, TaskStep
 
@@ -129,12 +132,14 @@ def make_draft_handler(house: Installation) -> TaskHandler:
 
 
 def render_signer_preview(
-    view: RoundView,
+    view: RoundView | DraftTerms,
     document: Document,
     at: datetime,
     house: Installation,
     time_zone: str | None = None,
     roll: Iterable[RollLine] = (),
+    *,
+    details: ApprovalDetails | None = None,
 ) -> bytes:
     """Render a round's text as a draft. It shows the joint issuers on the *roll*, but never an answer."""
     zone = time_zone or house.settings.timezone
@@ -166,9 +171,10 @@ def render_signer_preview(
         verify_url="",
         paper=frame.get("paper") or "a4",
         annexed=frame.get("translation") == "annex",
-        has_schedule=False,
+        has_schedule=details is not None and has_schedule(frame),
         options=describe_presentation(frame, zone),
     )
     record = records.build_full_record(letter, issuers, (), salt="0" * 64)
     projection, _schedule = editions.project_record(record, records.EditionKind.addressee, ())
-    return render_text_pdf(projection, images.load_record_images(projection, house.files.get))
+    projection["exhibits"] = details.exhibits if details else []
+    return render_text_pdf(projection, images.load_record_images(projection, house.files.get), details)

@@ -11,6 +11,7 @@ from datetime import UTC, datetime, time
 from typing import Any
 
 from portal.core.digest import canonical_json
+from portal.letters.pdf.approval import ApprovalDetails, layout_approval
 from portal.letters.pdf.labels import label
 from portal.letters.pdf.page_template import LayoutContext, PageDecorator
 from portal.letters.pdf.v3.annexes import layout_exhibits, layout_schedule
@@ -80,11 +81,14 @@ def _draw_letter(letter: LayoutContext, schedule_csv: bytes) -> PdfCanvas:
     return canvas
 
 
-def render_text_pdf(projection: Mapping[str, Any], pictures: Iterable[PdfImage] = ()) -> bytes:
-    """Render only the letter's text in each language, without signatories, annexes or attachments."""
+def render_text_pdf(
+    projection: Mapping[str, Any], pictures: Iterable[PdfImage] = (), details: ApprovalDetails | None = None
+) -> bytes:
+    """Render the letter's text in each language, without signatories. *details* add a cover and annexes."""
     letter = LayoutContext(projection, {image.digest: image for image in pictures})
     with use_typesetter(_get_typesetter(letter)):
-        pages = paginate_balanced(assembly.layout_texts(letter), letter.frame)
+        blocks = layout_approval(letter, details) if details else assembly.layout_texts(letter)
+        pages = paginate_balanced(blocks, letter.frame)
         canvas = PdfCanvas(_build_metadata(letter), letter.size)
         draw_pages(canvas, pages, letter.frame, RunningHeads(letter, pages))
         return canvas.finish()

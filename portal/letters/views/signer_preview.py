@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import NotFound
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.dates import DateStyle
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.letters.issuance.approval import DraftTerms, build_approval_details, build_draft_terms
 from portal.letters.issuance.preview import render_signer_preview
 from portal.letters.signer_summary import (
     LetterWithdrawal,
@@ -18,11 +24,13 @@ from portal.letters.signer_summary import (
 from portal.letters.views.base import bp, send_download
 from portal.members import service as members
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.dto import RoundView
-from portal.signoffs.requests.service import LinkView
+from portal.signoffs.requests.service import LinkView, get_granted_request
+from portal.signoffs.requests.stage import get_stage
 from portal.signoffs.views.links import with_link
 from portal.web.access import public, route
-from portal.web.context import current_actor
+from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation
 
 
@@ -44,24 +52,48 @@ def letter_withdrawal_of(round_: RoundView, with_reason: bool) -> LetterWithdraw
 
 @route(bp, "/rounds/<round_id>/preview.pdf", Permission.round_read)
 def signer_preview(round_id: str) -> ResponseReturnValue:
-    """Download the letter's text as a PDF, without signatories or works."""
-    return _send_preview(db.read(signoffs.get_round, current_actor(), round_id=round_id))
+    """Download the PDF for internal approval, with the company's own works and no signatories."""
+    return _send_preview(current_actor(), db.read(signoffs.get_round, current_actor(), round_id=round_id))
+
+
+@route(bp, "/drafts/<letter_id>/approval.pdf", Permission.round_read)
+def stage_preview(letter_id: str) -> ResponseReturnValue:
+    """Download the same PDF at the company's current stage. A draft needs a request for comments."""
+    act = current_actor()
+    stage = db.read(get_own_stage, act, letter_id=letter_id)
+    if stage.round is None and act.grant is None:
+        raise NotFound
+    return _send_preview(
+        act,
+        stage.round or db.read(build_draft_terms, act, stage, db.read(get_granted_request, act).comments_due),
+    )
 
 
 @public(bp, "/sign/<token>/preview.pdf")
 @with_link
 def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
-    """Download the same PDF with a personal link."""
-    if opened.round is None or opened.for_supporter:
+    """Download the same PDF with a personal link. It has no company's data, whoever is signed in."""
+    if opened.for_supporter:
         raise NotFound
-    return _send_preview(opened.round)
+    act = replace(current_actor(), member_id=None, roles=frozenset(), grant=None)
+    stage = db.fetch(get_stage, opened.letter_id, opened.member_id)
+    return _send_preview(act, opened.round or db.read(build_draft_terms, act, stage, opened.comments_due))
 
 
-def _send_preview(view: RoundView) -> ResponseReturnValue:
-    act = current_actor()
+def _send_preview(act: Actor, view: RoundView | DraftTerms) -> ResponseReturnValue:
     revision = db.fetch(drafting.load_revision, view.revision_id)
     installation = current_installation()
     zone = db.fetch(members.get_time_zone, installation.settings)
-    roll = db.fetch(signoffs.get_roll, view.id) if "issuers" in view.frame else ()
-    pdf = render_signer_preview(view, revision.document, act.at, installation, zone, roll)
+    roll = (
+        db.fetch(signoffs.get_roll, view.id)
+        if isinstance(view, RoundView) and "issuers" in view.frame
+        else ()
+    )
+    details = db.read(build_approval_details, act, view, DateStyle(current_language(), zone))
+    try:
+        pdf = render_signer_preview(
+            view, revision.document, act.at, installation, zone, roll, details=details
+        )
+    except ValueError as error:  # A draft that is out for comments has not passed the preflight.
+        raise Conflict(msg("This draft cannot be printed yet. Contact the association.")) from error
     return send_download(pdf, f"draft.revision-{view.revision_number}.pdf")

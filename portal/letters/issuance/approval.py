@@ -1,0 +1,158 @@
+"""Decide what one reader's PDF for internal approval shows. The caller checks access to the letter."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from itertools import islice
+from typing import Any, Final
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns.sharing import is_withheld
+from portal.core.actor import Actor, system_actor
+from portal.core.assurance import Assurance
+from portal.core.errors import NotFound
+from portal.core.i18n.dates import DateStyle, format_instant
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.permissions import Permission
+from portal.core.statements import is_statement
+from portal.drafting import service as drafting
+from portal.evidence import service as evidence
+from portal.letters.pdf.approval import ApprovalDetails
+from portal.letters.record.redaction import redact_exhibits, select_exhibits
+from portal.signoffs.consents import fit_consents
+from portal.signoffs.disclosure.passages import EXHIBIT_FIELDS
+from portal.signoffs.dto import RoundView
+from portal.signoffs.receipts.labels import CONSENT_LABELS
+from portal.signoffs.requests.scope import is_in_scope
+from portal.signoffs.requests.stage import Stage
+from portal.signoffs.rounds import frame as frames
+from portal.works import service as works
+
+_MAX_WORKS: Final = 2_000
+"""The most that can be rendered within a request."""
+
+
+@dataclass(frozen=True)
+class DraftTerms:
+    """What a round would freeze if it opened now. ``deadline`` is the one for comments."""
+
+    campaign_id: str
+    revision_id: str
+    revision_number: int
+    revision_digest: str
+    subject: Mapping[str, str]
+    frame: Mapping[str, Any]
+    consent_texts: Mapping[str, Any]
+    deadline: datetime | None
+
+
+def build_draft_terms(session: Session, act: Actor, stage: Stage, due: datetime | None) -> DraftTerms:
+    """Return a draft's terms, which name no member. Raises `NotFound` unless it is out for comments."""
+    if not stage.takes_comments:
+        raise NotFound
+    letter, revision = (
+        drafting.load_letter(session, stage.letter_id),
+        drafting.load_revision(session, stage.revision_id),
+    )
+    frame = frames.build_frame(
+        session, system_actor(act.at), replace(letter, brief={**letter.brief, "coalition": None}), ()
+    )
+    return DraftTerms(
+        campaign_id=stage.campaign_id,
+        revision_id=revision.id,
+        revision_number=revision.number,
+        revision_digest=revision.digest,
+        subject=revision.subject,
+        frame=frame,
+        consent_texts=frames.build_consent_texts(frame),
+        deadline=due,
+    )
+
+
+def build_approval_details(
+    session: Session, act: Actor, view: RoundView | DraftTerms, style: DateStyle
+) -> ApprovalDetails:
+    """Return the terms, exhibits and works that the actor may see. For a link, the actor has no role."""
+    is_identified = act.may(Permission.works_read) and (
+        act.grant is None or is_in_scope(session, act.grant, "works.show", {"campaign_id": view.campaign_id})
+    )
+    note, rows = _list_works(session, view, act.member_id if is_identified else None, style.language)
+    exhibits = list(_list_exhibits(session, act, view, is_identified=is_identified))
+    return ApprovalDetails(style.language, list(_list_terms(view, style)), exhibits, note, rows)
+
+
+def _list_terms(view: RoundView | DraftTerms, style: DateStyle) -> Iterator[tuple[LazyMessage, str]]:
+    is_draft, texts = isinstance(view, DraftTerms), view.consent_texts["texts"]
+    yield msg("Letter"), get_localized_text(view.subject, style.language)
+    status = (
+        msg(
+            "Revision %(n)s is out for comments and may change. Your company will later be asked "
+            "for the consents below.",
+            n=view.revision_number,
+        )
+        if is_draft
+        else msg("By signing revision %(n)s, your company gives the consents below.", n=view.revision_number)
+    )
+    yield msg("Text"), status.render(style.language)
+    if view.deadline:
+        label = msg("Deadline for comments") if is_draft else msg("Deadline for signing")
+        yield label, " ".join(format_instant(view.deadline, style, weekday=True))
+    yield from (
+        (label, get_localized_text(texts[key], style.language))
+        for key, label in CONSENT_LABELS.items()
+        if key in texts
+    )
+
+
+def _list_exhibits(
+    session: Session, act: Actor, view: RoundView | DraftTerms, *, is_identified: bool
+) -> Iterator[Mapping[str, Any]]:
+    """Yield the exhibits, without the text and image of any that the Exhibits page would not show now.
+
+    A link can be forwarded, so it gets none that is for the recipient only, and none at Strict assurance.
+    """
+    is_standard = frames.get_campaign_assurance(session, view.campaign_id) is Assurance.standard
+    shared = {
+        exhibit.number
+        for exhibit in evidence.load_exhibits(session, view.campaign_id)
+        if (is_identified or (is_standard and not exhibit.addressee_only))
+        and evidence.is_shared(session, act, exhibit)
+    }
+    is_public = not is_identified or is_statement(view.frame["addressee"])
+    for exhibit in select_exhibits(view.frame["exhibits"], is_public):
+        is_hidden = exhibit["number"] not in shared or is_withheld(session, act, view.campaign_id, exhibit)
+        yield from redact_exhibits(
+            [exhibit], [(exhibit["number"], key) for key in EXHIBIT_FIELDS if is_hidden]
+        )
+
+
+def _list_works(
+    session: Session, view: RoundView | DraftTerms, member_id: str | None, language: str
+) -> tuple[LazyMessage, list[tuple[str, str, str]]]:
+    if member_id is None or not frames.has_schedule(view.frame):
+        return msg(
+            "The works of the companies that sign will appear here. To include your company’s list, "
+            "download this PDF again after confirming your identity."
+        ), []
+    submission = works.get_latest_submission(session, view.campaign_id, member_id)
+    if submission is None or submission.state == "returned":
+        return msg("You have not submitted a works list."), []
+    limits = {
+        listing: works.LISTING_LABELS[
+            fit_consents({"listing": listing}, view.frame["addressee"])["listing"]
+        ].render(language)
+        for listing in (works.WorkListing.addressee, works.WorkListing.withheld)
+    }
+    rows = [
+        (row.title, str(row.year or ""), limits.get(row.consent or works.WorkListing.withheld, ""))
+        for row in islice(works.load_submission_rows(session, submission.id), _MAX_WORKS)
+    ]
+    return msg(
+        "Only your company’s works are shown here (%(n)s of %(total)s). Whether the letter lists them "
+        "also depends on your choices when you sign.",
+        n=len(rows),
+        total=submission.count,
+    ), rows

@@ -1,0 +1,62 @@
+"""Lay out the PDF that a signer circulates for internal approval. It is never sealed, so it is not frozen."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.text.redline_pdf import replace_missing_glyphs
+from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_paragraph
+from portal.letters.pdf.v5.annex_headings import build_annex_heading
+from portal.letters.pdf.v5.assembly import layout_texts
+from portal.letters.pdf.v5.exhibits import layout_exhibits
+from portal.letters.pdf.v5.schedule import layout_list_annex
+from portal.lib.pdf.canvas import get_serif_family
+from portal.lib.pdf.pagination import FlowBlock, PageBreak
+from portal.lib.pdf.tables import PdfColumn, PdfTableStyle, TableBlock
+
+
+@dataclass(frozen=True)
+class ApprovalDetails:
+    """What one reader gets besides the letter's text.
+
+    ``terms`` holds the cover's headings and texts. A row of ``works`` has a title, year and listing limit.
+    """
+
+    language: str
+    terms: Sequence[tuple[LazyMessage, str]]
+    exhibits: Sequence[Mapping[str, Any]]
+    works_note: LazyMessage
+    works: Sequence[tuple[str, str, str]]
+
+
+def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator[FlowBlock | PageBreak]:
+    """Yield the cover page, the letter and its annexes, with only the reader's works in the schedule."""
+    language = details.language
+
+    def clean(text: LazyMessage | str) -> str:
+        return replace_missing_glyphs(text if isinstance(text, str) else text.render(language), language)
+
+    yield build_heading(clean(msg("For internal approval")), language)
+    for heading, text in details.terms:
+        yield build_heading(clean(heading), language, level=2, before=6)
+        yield build_paragraph(clean(text), language, size=9.5)
+    yield PageBreak()
+    yield from layout_texts(letter)
+    yield from layout_exhibits(letter, ())
+    if letter.has_schedule:
+        yield PageBreak()
+        yield build_annex_heading(letter, "schedule")
+        yield build_paragraph(clean(details.works_note), language)
+    if details.works:
+        widths = ((msg("Title"), WIDTH - 170), (msg("Year"), 50), (msg("Limit in your list"), 120))
+        yield TableBlock(
+            [PdfColumn(clean(label), width) for label, width in widths],
+            [tuple(map(clean, row)) for row in details.works],
+            PdfTableStyle(
+                get_serif_family(language), get_serif_family(language, bold=True), size=9, leading=13
+            ),
+        )
+    yield from layout_list_annex(letter, ())
