@@ -38,7 +38,17 @@ _SECTIONS_BY_ADDRESS: Final = {
     "sign_on_requests": (
         "sign_on_request",
         "email",
-        ("organisation", "location", "name", "title", "email", "state", "created_at", "decided_at"),
+        (
+            "organisation",
+            "location",
+            "name",
+            "title",
+            "printed_person",
+            "email",
+            "state",
+            "created_at",
+            "decided_at",
+        ),
     ),
 }
 """The sections whose rows are found by email address: (table, address column, exported columns)."""
@@ -113,7 +123,12 @@ def _list_addressed_rows(session: Session, section: str, addresses: Collection[s
 
 def _list_signoff_evidence(session: Session, person_id: str) -> Iterator[dict[str, Any]]:
     for row in _select_rows(session, "signoff", ("id", "at", "act"), lambda c: c.person_id == person_id):
-        yield {"id": row["id"], "at": row["at"], "evidence": row["act"].get("evidence")}
+        yield {
+            "id": row["id"],
+            "at": row["at"],
+            "evidence": row["act"].get("evidence"),
+            "printed": row["act"].get("printed"),
+        }
 
 
 def _list_references(session: Session, person_id: str) -> Iterator[dict[str, Any]]:

@@ -30,7 +30,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.registry.supporters import create_supporters
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
-from portal.signoffs.answers.entry import describe_printed
+from portal.signoffs.answers.entry import describe_printed, parse_printed_person
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.answers.service import NewSignoff, build_signoff_row, record_signoff, store_signoffs
 from portal.signoffs.consents import Consents, Listing, Naming
@@ -75,6 +75,7 @@ class SignOnAnswer:
     corrections: bool = True
     supporter_id: str | None = None
     """The record to use again, if the organisation has been a supporter in this case."""
+    printed_person: Mapping[str, str] | None = None
 
 
 class AcceptedAnswer(NamedTuple):
@@ -372,6 +373,8 @@ def _describe_answer(
     printed = describe_printed(
         view.frame, member_id, answer.name, {answer.language: answer.title}, answer.logo
     )
+    if other := parse_printed_person(view.frame, member_id, answer.naming, answer.printed_person):
+        printed = {**(printed or {}), **other}
     return signer, NewSignoff(
         round=view,
         line=line,

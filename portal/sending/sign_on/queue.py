@@ -309,6 +309,7 @@ def _to_answer(row: SignOnRequest) -> SignOnAnswer:
         location=row.location,
         name=row.name,
         title=row.title,
+        printed_person=row.printed_person,
         email=row.email,
         language=row.language,
         naming=row.naming,

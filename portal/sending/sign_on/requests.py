@@ -32,10 +32,10 @@ from portal.lib.storage.store import FileStore
 from portal.members import service as members
 from portal.members.registry.printing import check_printable
 from portal.signoffs import preconditions
-from portal.signoffs.answers.entry import PrintedEntry, get_signatory_style
+from portal.signoffs.answers.entry import PrintedEntry, get_signatory_style, parse_printed_person
 from portal.signoffs.consents import Naming, fit_consents
 from portal.signoffs.dto import RoundView
-from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.receipts.document import DisplayedDigests, get_printed_person
 from portal.signoffs.requests import codes
 from portal.signoffs.requests import links as personal_links
 from portal.signoffs.requests.models import SignatureRequest
@@ -82,6 +82,7 @@ class Application:
     corrections: bool
     shown: DisplayedDigests
     logo: bytes | None = None
+    printed_person: Mapping[str, str] | None = None
 
 
 @dataclass(frozen=True)
@@ -132,6 +133,7 @@ def _admit(session: Session, act: Actor, token: str, application: Application) -
     page = load_page(session, act, token=token)
     if errors := list(_iter_errors(application)):
         raise ValidationError(errors)
+    parse_printed_person(page.round.frame, "", application.naming, application.printed_person)
     _require_acceptable(session, page.round, application.shown)
     mailbox, letter_id = _get_mailbox(application.email), page.round.letter_id
     limits = rate_limits.get_rate_limits("sign-on", act, account=mailbox, letter=letter_id)
@@ -172,6 +174,8 @@ def _store(
     row.state, row.round_id, row.language = RequestState.unconfirmed, view.id, act.language
     row.email, row.email_key = application.email, address_key(application.email)
     row.naming = Naming(fit_consents({"naming": application.naming}, view.frame["addressee"])["naming"])
+    printed = parse_printed_person(view.frame, "", row.naming, application.printed_person)
+    row.printed_person = get_printed_person({"printed": printed}) or None
     row.corrections, row.logo = application.corrections, describe_image(png) if png else row.logo
     row.revision_digest, row.frame_digest = view.revision_digest, view.frame_digest
     row.consent_digest = view.consent_digest

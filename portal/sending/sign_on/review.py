@@ -217,6 +217,9 @@ def _record_acceptance(
             "member": {answer.language: answer.organisation},
             "has_link": link is not None,
             "by_link": True,
+            "printed": ""
+            if answer.naming == "unnamed"
+            else (answer.printed_person or {}).get("printed_name", ""),
             "narrowed_to": answer.naming.value if request.is_narrowed else "",
         }
         secret = {outbox.PERSONAL_LINK_KEY: link.path} if link else None

@@ -79,6 +79,7 @@ class _SignOnForm(LinkForm):
             bool(self.corrections.data),
             self.displayed_digests,
             self.logo.data.read(MAX_LOGO_BYTES + 1) if self.logo.data else None,
+            {field: text.translate(_INVISIBLE) for field, text in self.printed_person.items()},
         )
 
 

@@ -210,8 +210,8 @@ def parse_printed_person(
 ) -> dict[str, Any]:
     """Return the keys of a sign-off's ``printed`` that name someone other than the person who answers.
 
-    *entered* has ``printed_name``, ``printed_title`` and optionally ``printed_latin_name``. The result is
-    empty if they are, or if the letter would print no signer with this *naming*. Raises `ValidationError`.
+    *entered* has the values of `PrintedPersonFields`. The result is empty if they are, or if
+    the letter would print no signer with this *naming*. Raises `ValidationError`.
     """
     texts = {key: " ".join(text.split()) for key, text in (entered or {}).items() if text.strip()}
     if not texts or not may_print_signer(frame, member_id, naming):
@@ -219,6 +219,8 @@ def parse_printed_person(
     if errors := list(_check_printed_person(texts)):
         raise ValidationError(errors)
     signer = {"name": texts["printed_name"], "title": {"und": texts["printed_title"]}}
+    if "printed_english_title" in texts:
+        signer["title"] = {"ja": texts["printed_title"], "en": texts["printed_english_title"]}
     if "printed_latin_name" in texts and _has_other_script(texts["printed_name"]):
         signer["latin_name"] = parse_latin_name(texts["printed_latin_name"])
     return {"signer": signer, "is_other_person": True}

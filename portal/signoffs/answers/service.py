@@ -54,6 +54,7 @@ from portal.signoffs.preconditions import (
 )
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.receipts.labels import format_printed_person
 from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
 from portal.signoffs.rounds.deferral import require_not_carried
 from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
@@ -376,6 +377,8 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
         "person": act.person_name,
         "at": receipt_document.format_evidence_time(act.at),
         "authority": row.act["evidence"]["authority"],
+        "naming": (row.consents or {}).get("naming"),
+        "printed": format_printed_person(row.act),
     }
     emails.queue_receipt_emails(session, act, round_=new.round, signoff_id=row.id, context=email_context)
     return build_receipt_view(session, row, new.round)

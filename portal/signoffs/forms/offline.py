@@ -19,6 +19,7 @@ from wtforms import (
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal.core.permissions import Permission
+from portal.signoffs.forms.printed_person import PrintedPersonFields
 from portal.signoffs.models import Decision
 from portal.signoffs.offline.validation import MAX_NAME, Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import DisplayedDigests
@@ -75,7 +76,7 @@ class OfflineWithdrawalForm(OfflineSourceForm):
         }
 
 
-class OfflineAnswerForm(OfflineSourceForm):
+class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
     """An offline answer with its source and evidence. Hidden fields hold the displayed digests."""
 
     revision = HiddenField()
@@ -137,6 +138,7 @@ class OfflineAnswerForm(OfflineSourceForm):
                 name: self[name].data for name in ("text", "mandate", "naming", "listing", "corrections")
             },
             "reason": self.reason.data or "",
+            "printed_person": self.printed_person,
             "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
             "key": self.key.data or "",
         }

@@ -15,9 +15,12 @@ class PrintedPersonFields:
     printed_latin_name = StringField(
         _l("That name in Latin letters (optional)"), render_kw={"autocomplete": "off"}
     )
+    printed_english_title = StringField(
+        _l("That job title in English (optional)"), render_kw={"autocomplete": "off"}
+    )
 
     @property
     def printed_person(self) -> dict[str, str]:
         """The values by field name."""
-        fields = (self.printed_name, self.printed_title, self.printed_latin_name)
+        fields = (self.printed_name, self.printed_title, self.printed_latin_name, self.printed_english_title)
         return {field.name: field.data or "" for field in fields}

@@ -14,6 +14,7 @@ from portal.core.permissions import Role
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.receipts.labels import format_printed_person
 
 
 def request_offline_confirmation(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:
@@ -52,6 +53,8 @@ def notify_offline_answer_recorded(
         "signoff_id": signoff.id,
         "decision": signoff.decision.value,
         "heard": dict(heard),
+        "naming": signoff.consents.naming.value if signoff.consents else None,
+        "printed": format_printed_person(signoff.act),
     }
     seats = members.list_active_seats(session, signoff.member_id, Role.signatory, Role.manager)
     for seat in seats:

@@ -32,6 +32,7 @@ from portal.members.authority_rules import is_same_person_name
 from portal.members.seats.authority import EvidenceStore
 from portal.signoffs import tally
 from portal.signoffs.answers import preparation
+from portal.signoffs.answers.entry import parse_printed_person
 from portal.signoffs.answers.service import (
     NewSignoff,
     build_receipt_view,
@@ -91,6 +92,7 @@ def record_offline_answer(
     consents: Mapping[str, Any] | None = None,
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
+    printed_person: Mapping[str, str] | None = None,
 ) -> OfflineAnswerView:
     """Record an offline answer and ask other staff to confirm it.
 
@@ -122,7 +124,10 @@ def record_offline_answer(
             parsed_consents, parsed_reservation = validate_answer_content(
                 session, view, decision, consents, reason, reservation, member_id=member_id
             )
+            naming = parsed_consents.naming if parsed_consents else None
+            printed = parse_printed_person(view.frame, member_id, naming, printed_person)
         content = preparation.serialize_answer(decision, parsed_consents, reason, parsed_reservation)
+        content |= {"printed": printed} if printed else {}
     answer = OfflineAnswer(
         id=new_id(),
         round_id=round_id,
@@ -351,7 +356,7 @@ def _create_signoff(
         consents=parse_stored_consents(view.content["consents"]),
         reason=view.content["reason"],
         reservation=view.content["reservation"],
-        evidence={"recorded": _build_provenance(act, view)},
+        evidence={"recorded": _build_provenance(act, view), "printed": view.content.get("printed")},
         is_confirmed=True,  # Only stated consents are entered, on a page that shows the earlier ones.
     )
     return find_receipt_by_key(session, line, signoff.key) or record_signoff(session, act, signoff)

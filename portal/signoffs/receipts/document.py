@@ -53,10 +53,12 @@ def get_printed_person(act: Mapping[str, Any]) -> dict[str, str]:
     printed = act.get("printed") or {}
     if not printed.get("is_other_person"):
         return {}
+    title = printed["signer"]["title"]
     return {
         "printed_name": printed["signer"]["name"],
         "printed_latin_name": printed["signer"].get("latin_name", ""),
-        "printed_title": printed["signer"]["title"]["und"],
+        "printed_title": title.get("und") or title["ja"],
+        "printed_english_title": title.get("en", ""),
     }
 
 

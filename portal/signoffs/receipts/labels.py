@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, multilingual_message
-from portal.signoffs.receipts.document import is_sign_on
+from portal.signoffs.receipts.document import get_printed_person, is_sign_on
 
 ANSWER_LABELS: Final[Mapping[str, LazyMessage]] = {
     # The certificate prints this. In the catalogue, "Approved" is a letter's stage, translated differently.
@@ -92,11 +92,21 @@ def describe_receipt_answer(receipt: Mapping[str, Any], language: str) -> list[t
     if recorded:
         staff = [recorded[part]["person"]["name"] for part in ("entered", "confirmed")]
         lines.append((msg("Recorded by staff"), ", ".join(staff)))
+    if printed := format_printed_person(act):
+        declared = msg(
+            "%(person)s (declared by %(actor)s, not verified)", person=printed, actor=person["name"]
+        )
+        lines.append((msg("Name to print"), declared.render(language)))
     if carried := act.get("carried"):
         lines.append(
             (msg("Carried over from the previous supplement"), _format_time(carried["at"], language))
         )
     return lines
+
+
+def format_printed_person(act: Mapping[str, Any]) -> str:
+    """Return the names and job title that are printed instead of the signer's, or ""."""
+    return " / ".join(filter(None, get_printed_person(act).values()))
 
 
 def describe_voiding(act: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:

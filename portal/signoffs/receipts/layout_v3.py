@@ -36,13 +36,14 @@ _PHRASES: Final[Mapping[str, tuple[str, str]]] = {
 
 def render_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Render a proof document in one of `LANGUAGES`."""
-    list_rows = partial(_list_rows, proof.get("voiding"))
-    return layout_v1.render_pages(proof, _WordingV3(language), layout_v2.list_letter_lines, list_rows)
+    list_answer = partial(list_rows, proof.get("voiding"))
+    return layout_v1.render_pages(proof, WordingV3(language), layout_v2.list_letter_lines, list_answer)
 
 
-def _list_rows(
+def list_rows(
     voiding: Mapping[str, Any] | None, receipt: Mapping[str, Any], wording: Wording
 ) -> Iterator[tuple[str, str]]:
+    """Yield the first table."""
     yield from (
         row for row in layout_v2.list_rows(voiding, receipt, wording) if row[0] not in _INVITATION_ROWS
     )
@@ -54,7 +55,7 @@ def _list_rows(
     yield "accepted_by", f"{request['accepted_by']} {wording.format_time(request['accepted_at'])}"
 
 
-class _WordingV3(WordingV2):
+class WordingV3(WordingV2):
     """The frozen wording of layout 3."""
 
     def format_phrase(self, key: str, **values: object) -> str:

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from portal.core.i18n.messages import match_language
-from portal.signoffs.receipts import layout_v1, layout_v2, layout_v3
+from portal.signoffs.receipts import layout_v1, layout_v2, layout_v3, layout_v4
 from portal.signoffs.receipts.document import is_sign_on
 
 PROOF_ATTACHMENT_NAME: Final = layout_v1.ATTACHMENT_NAME
@@ -30,14 +30,15 @@ class ReceiptLayout:
 
     render: Callable[[Mapping[str, Any], str], bytes]
     languages: tuple[str, ...]
-    for_sign_on: bool = False
-    """A layout prints either signatures from a sign-on link or all other answers."""
+    for_sign_on: bool | None = False
+    """Whether the layout prints signatures from a sign-on link or all other answers. None means both."""
 
 
 LAYOUTS: Final[Mapping[int, ReceiptLayout]] = {
     1: ReceiptLayout(layout_v1.render_pdf, layout_v1.LANGUAGES),
     2: ReceiptLayout(layout_v2.render_pdf, layout_v2.LANGUAGES),
     3: ReceiptLayout(layout_v3.render_pdf, layout_v3.LANGUAGES, for_sign_on=True),
+    4: ReceiptLayout(layout_v4.render_pdf, layout_v2.LANGUAGES, for_sign_on=None),
 }
 
 
@@ -48,7 +49,7 @@ def list_layout_numbers(proof: Mapping[str, Any]) -> list[int]:
     return [
         number
         for number in sorted(LAYOUTS, reverse=True)
-        if number >= oldest and LAYOUTS[number].for_sign_on == is_sign_on(act)
+        if number >= oldest and LAYOUTS[number].for_sign_on in (None, is_sign_on(act))
     ]
 
 

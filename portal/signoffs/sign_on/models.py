@@ -57,6 +57,9 @@ class SignOnRequest(Base):
     location: Mapped[str] = mapped_column(sa.Text)
     name: Mapped[str] = mapped_column(sa.String(200))
     title: Mapped[str] = mapped_column(sa.Text, comment="job title")
+    printed_person: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="name and job title to print instead of the sender's"
+    )
     email: Mapped[str] = mapped_column(sa.String(320))
     email_key: Mapped[str] = mapped_column(sa.String(320), index=True)
     language: Mapped[str] = mapped_column(sa.String(35))

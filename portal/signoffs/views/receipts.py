@@ -14,11 +14,13 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
-from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS
+from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS, format_printed_person
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.installation import current_log_key
+
+bp.add_app_template_global(format_printed_person)
 
 
 @route(bp, "/signoffs/<signoff_id>", Permission.signoff_read)

@@ -1,0 +1,58 @@
+"""Receipt layout 4: layouts 2 and 3 with the command's current name, and any other person who is printed.
+
+Verification renders a receipt again and compares bytes, so this module must not change once it is released.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Final
+
+from portal.signoffs.receipts import layout_v1, layout_v2, layout_v3
+from portal.signoffs.receipts.document import get_printed_person, is_sign_on
+from portal.signoffs.receipts.layout_v1_labels import Wording
+from portal.signoffs.receipts.layout_v2_labels import WordingV2
+
+_PHRASES: Final[Mapping[str, tuple[str, str]]] = {
+    "printed": ("Name to print", "掲載する氏名"),
+    "printed.declared": (
+        "%(person)s (declared by %(actor)s, not verified)",
+        "%(person)s（%(actor)sの申告によるもので、確認はしていません）",
+    ),
+}
+"""Each phrase in English and Japanese."""
+
+
+def render_pdf(proof: Mapping[str, Any], language: str) -> bytes:
+    """Render a proof document in one of layout 2's languages."""
+    earlier = layout_v3.WordingV3 if is_sign_on(proof["receipt"]["act"]) else WordingV2
+    wording, list_rows = _WordingV4(language, earlier(language)), partial(_list_rows, proof.get("voiding"))
+    return layout_v1.render_pages(proof, wording, layout_v2.list_letter_lines, list_rows)
+
+
+def _list_rows(
+    voiding: Mapping[str, Any] | None, receipt: Mapping[str, Any], wording: Wording
+) -> Iterator[tuple[str, str]]:
+    list_rows = layout_v3.list_rows if is_sign_on(receipt["act"]) else layout_v2.list_rows
+    rows = list(list_rows(voiding, receipt, wording))
+    yield from rows
+    if person := " / ".join(filter(None, get_printed_person(receipt["act"]).values())):
+        yield (
+            "printed",
+            wording.format_phrase("printed.declared", person=person, actor=dict(rows)["answered_by"]),
+        )
+
+
+@dataclass(frozen=True)
+class _WordingV4(Wording):
+    """The frozen wording of layout 4, which adds to that of an ``earlier`` layout."""
+
+    earlier: Wording
+
+    def format_phrase(self, key: str, **values: object) -> str:
+        if key in _PHRASES:
+            return _PHRASES[key][self.language == "ja"] % values
+        phrase = self.earlier.format_phrase(key, **values)
+        return phrase.replace("portal verify", "rensho verify") if key == "check_command" else phrase
