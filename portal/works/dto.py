@@ -29,6 +29,7 @@ class SubmissionView:
     count: int
     state: ListState
     submitted_at: datetime
+    by_staff: bool = False
 
 
 @dataclass(frozen=True)

@@ -22,7 +22,7 @@ from portal.audit import log, recovery
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict
+from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
@@ -50,7 +50,7 @@ from portal.letters.preflight.findings import OVERDUE, reject_blocking
 from portal.letters.preflight.publication import find_publication_choice
 from portal.letters.record import images
 from portal.letters.record import schema as records
-from portal.letters.record.editions import list_editions, project_record
+from portal.letters.record.editions import list_edition_works, list_editions, project_record
 from portal.letters.register.queries import find_live_issue, get_issue_by_reference, get_issue_row
 from portal.letters.seal.long_term import collect_letter_statuses
 from portal.letters.seal.revocation import has_revocation_source
@@ -103,6 +103,7 @@ def reserve_issue(
     changes_digest: str | None = None,
     accept_overdue: bool = False,
     entries: str | None = None,
+    accept_empty_annex: bool = True,
 ) -> IssueView:
     """Freeze an approved, countersigned letter under a new reference and enqueue the job that seals it.
 
@@ -110,10 +111,11 @@ def reserve_issue(
     a withdrawal broke the quorum, a countersignature is missing, or the preflight has a blocking finding.
     Raise `StaleDataError` if the letter differs from the displayed *changes_digest* or *entries*, if given.
     *accept_overdue* issues the letter although a deadline in it has passed.
+    Without *accept_empty_annex*, a schedule that lists no work in any edition raises `StaleDataError`.
     """
     require_permission(act, Permission.letter_issue, about=step_up_binding(letter_id))
     return _reserve(
-        session, act, letter_id, house, changes_digest, accept_overdue=accept_overdue, entries=entries
+        session, act, letter_id, house, changes_digest, accept_overdue=accept_overdue, entries=entries, accept_empty_annex=accept_empty_annex
     )
 
 
@@ -128,6 +130,7 @@ def countersign_and_issue(
     changes_digest: str | None = None,
     accept_overdue: bool = False,
     entries: str | None = None,
+    accept_empty_annex: bool = True,
 ) -> IssueView | None:
     """Countersign a letter and, if that was the last signature needed, reserve it in the same transaction.
 
@@ -154,7 +157,7 @@ def countersign_and_issue(
         entries=entries,
     )
     if after != before.countersigning and after.state == "complete":
-        issue = _reserve(session, act, before.letter_id, house, accept_overdue=accept_overdue)
+        issue = _reserve(session, act, before.letter_id, house, accept_overdue=accept_overdue, accept_empty_annex=accept_empty_annex)
         campaigns.record_letter_issued(session, act, campaign_id=issue.campaign_id, reference=issue.reference)
         return issue
     return find_letter_issue(session, before.letter_id)
@@ -168,6 +171,7 @@ def _reserve(
     changes_digest: str | None = None,
     *,
     accept_overdue: bool,
+    accept_empty_annex: bool,
     entries: str | None = None,
 ) -> IssueView:
     if original := drafting.load_letter(session, letter_id).supplements:
@@ -187,6 +191,12 @@ def _reserve(
     reject_blocking(
         finding for finding in checked.findings if not (accept_overdue and finding.code == OVERDUE)
     )
+    if (
+        not accept_empty_annex
+        and checked.record["schedule"]
+        and not list_edition_works(checked.record, list_editions(checked.record)[0], checked.works)
+    ):
+        raise StaleDataError(msg("The annex lists no works. Confirm that you want to issue the letter anyway."))
     issue_id = new_id()
     reference = _assign_reference(session, act, house)
     record, works = add_reference(checked.record, reference, house), checked.works

@@ -44,6 +44,8 @@ class WorksContents:
     disputed: int
     unsigned: int
     unaccepted_lists: int
+    without_list: tuple[RollLine, ...] = ()
+    """The signatories whose signature covers no list."""
 
 
 @dataclass(frozen=True)
@@ -119,5 +121,10 @@ def _count_works(
             submission.state is not works.ListState.accepted
             for member_id, submission in latest.items()
             if signed_submissions[member_id]
+        ),
+        without_list=tuple(
+            line
+            for line in frozen.roll
+            if line.member_id in signed_submissions and not signed_submissions[line.member_id]
         ),
     )

@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import io
 
-from flask import Blueprint, Response, send_file
+from flask import request, Blueprint, Response, send_file
 
 bp = Blueprint("letters", __name__)
+
+
+def accepts_empty_annex() -> bool:
+    """Return False if a page's button was used without the acknowledgement. Released clients send neither."""
+    return "asks_annex" not in request.form or bool(request.form.get("accept_empty_annex"))
 
 
 def send_download(data: bytes, name: str, mimetype: str = "application/pdf") -> Response:

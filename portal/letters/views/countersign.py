@@ -18,7 +18,7 @@ from portal.letters.models import IssueState
 from portal.letters.preflight import publication
 from portal.letters.preflight import service as preflight
 from portal.letters.preflight.contents import LetterContents
-from portal.letters.views.base import bp
+from portal.letters.views.base import accepts_empty_annex, bp
 from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import CountersignForm
 from portal.signoffs.rounds.deferral import get_deferrals
@@ -53,7 +53,7 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
             changes_digest=request.form.get("changes"),
             entries=request.form.get("entries"),
             house=installation,
-            accept_overdue=bool(request.form.get("accept_overdue")),
+            accept_overdue=bool(request.form.get("accept_overdue")), accept_empty_annex=accepts_empty_annex(),
         )
     except PortalError as error:
         return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))

@@ -36,7 +36,7 @@ from portal.letters.record import images
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
 from portal.letters.register import certificates, withdrawals
 from portal.letters.verification import service as verification
-from portal.letters.views.base import bp, send_download
+from portal.letters.views.base import accepts_empty_annex, bp, send_download
 from portal.signoffs.views.countersign import add_differences
 from portal.tasks import service as tasks
 from portal.web.access import public, route
@@ -128,7 +128,7 @@ def reserve(letter_id: str) -> ResponseReturnValue:
                 house=current_installation(),
                 changes_digest=request.form.get("changes"),
                 entries=request.form.get("entries"),
-                accept_overdue=bool(request.form.get("accept_overdue")),
+                accept_overdue=bool(request.form.get("accept_overdue")), accept_empty_annex=accepts_empty_annex(),
             )
         except (StaleDataError, StepUpRequiredError, ValidationError) as error:
             problems = (FieldError("", error.sentence),)

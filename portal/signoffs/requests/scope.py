@@ -35,7 +35,7 @@ _RECORD_ENDPOINTS: Final[Mapping[str, str]] = {
 """Endpoints for the company's own answer and the issued letter. The round's assurance level applies."""
 
 _CAMPAIGN_ENDPOINTS: Final[Mapping[str, str]] = {
-    "signoffs": "upload_works confirm_works request_works delegate comment",
+    "signoffs": "upload_works confirm_works reuse_works request_works delegate comment",
     "works": (
         "show template files export own_work submitted_work own_changes upload paste preview read_again "
         "remarks confirm submit new_row edit_row delete_row undo to_mend mend take_out readings show_doubles "

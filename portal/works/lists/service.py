@@ -249,6 +249,11 @@ def replace_rows(
     """Replace the list's rows with *rows*, or append them if *add*. Return the new row count."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list_for_editing(session, act, campaign_id, member_id)
+    return write_rows(session, act, row, rows, add=add)
+
+
+def write_rows(session: Session, act: Actor, row: WorksList, rows: Iterable[WorkRow], *, add: bool = False) -> int:
+    """Do the work of `replace_rows` on a locked list. For this package only."""
     works = WorkColumns.from_rows(rows)
     first = max_row_number(session, row.id) + 1 if add else 1
     require_list_capacity(session, row, len(works), add=add)

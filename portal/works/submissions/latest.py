@@ -73,6 +73,7 @@ def to_submission_view(row: Submission, state: ListState) -> SubmissionView:
         row.count,
         submission_state,
         row.submitted_at,
+        by_staff=bool(row.by_staff),
     )
 
 

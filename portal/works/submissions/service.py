@@ -142,6 +142,14 @@ def submit_list(
     works_list = lock_works_list(session, campaign_id, member_id)
     if shown is not None and works_list.version != shown:
         raise StaleDataError(msg("The list has changed since you opened it. Review it before you submit."))
+    return submit_locked_list(session, act, works_list, WorkListing(consent))
+
+
+def submit_locked_list(
+    session: Session, act: Actor, works_list: WorksList, consent: WorkListing, *, by_staff: bool = False
+) -> SubmissionView:
+    """Do the work of `submit_list` on a locked list. For this package only."""
+    campaign_id, member_id = works_list.campaign_id, works_list.member_id
     if works_list.state is ListState.returned:  # It can be resubmitted even if it needed no change.
         works_list.state = transition(
             LIST_TRANSITIONS, works_list.state, ListState.draft, msg("The works list")
@@ -149,7 +157,7 @@ def submit_list(
     works_list.state = transition(
         LIST_TRANSITIONS, works_list.state, ListState.submitted, msg("The works list")
     )
-    works_list.consent, works_list.reason, works_list.changed_at = WorkListing(consent), None, act.at
+    works_list.consent, works_list.reason, works_list.changed_at = consent, None, act.at
     if invalid_count := count_invalid_rows(session, works_list.id):
         message = msg_plural(
             "%(n)s row has errors. Fix or remove it before you submit.",
@@ -162,7 +170,7 @@ def submit_list(
         raise ValidationError(
             [FieldError("list", msg("The list is empty. Upload a file or add works first."))]
         )
-    submission = _create_submission(session, act, works_list, columns)
+    submission = _create_submission(session, act, works_list, columns, by_staff=by_staff)
     remarks.carry_remarks_forward(session, works_list, submission)
     log.append(
         session,
@@ -185,7 +193,7 @@ def submit_list(
 
 
 def _create_submission(
-    session: Session, act: Actor, works_list: WorksList, columns: Mapping[str, Sequence[Any]]
+    session: Session, act: Actor, works_list: WorksList, columns: Mapping[str, Sequence[Any]], *, by_staff: bool
 ) -> Submission:
     last_number = session.scalar(
         sa.select(sa.func.max(Submission.number)).where(
@@ -202,6 +210,7 @@ def _create_submission(
         count=count,
         submitted_at=act.at,
         submitted_by=act.person_id,
+        by_staff=by_staff,
     )
     session.add(submission)
     session.flush()

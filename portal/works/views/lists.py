@@ -85,7 +85,7 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
     joined = [
         participant.member_id
         for participant in db.fetch(campaigns.list_participants, campaign_id)
-        if participant.state == "joined"
+        if participant.state in {"invited", "joined"}
     ]
     views = db.fetch(members.load_members, joined)
     submissions = db.fetch(service.get_latest_submissions, campaign_id)

@@ -1,0 +1,135 @@
+"""Reuse a company's works list from an earlier case, and let staff provide a list for a company."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor, require_permission
+from portal.core.assurance import Assurance
+from portal.core.errors import Conflict, StaleDataError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.members.member_merge import list_company_ids
+from portal.signoffs.answers.earlier_choices import find_earlier_choices
+from portal.signoffs.answers.participation import get_own_stage, join_letter
+from portal.signoffs.preconditions import get_current_submission
+from portal.signoffs.requests.case import get_case_stages
+from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
+from portal.signoffs.rounds.frame import get_campaign_assurance
+from portal.works import service as works
+from portal.works.submissions import reuse
+
+
+@dataclass(frozen=True)
+class EarlierList:
+    """A list that can be reused.
+
+    ``limit`` is the company's last listing choice in that case. ``replaces`` means that the company already
+    has a list of its own in the new one.
+    """
+
+    submission: works.SubmissionView
+    limit: works.WorkListing
+    replaces: bool
+
+    def load_works(self, session: Session) -> list[works.WorkRow]:
+        """Return the works. ``limit`` applies to those without a consent."""
+        return reuse.load_reusable_works(session, self.submission.id, self.limit)
+
+
+def find_earlier_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> EarlierList | None:
+    """Return the company's last list from another case, or None if there is none that the actor may read."""
+    require_permission(act, Permission.works_read, member_id=member_id)
+    last = reuse.find_last_list(session, campaign_id, list_company_ids(session, member_id))
+    if last is None or not _may_read(session, act, last):
+        return None
+    choices = find_earlier_choices(session, last.campaign_id, {member_id: ""}).get(member_id, {})
+    limit = works.WorkListing(choices.get("listing", "public"))
+    return EarlierList(last, limit, reuse.has_own_list(session, campaign_id, member_id))
+
+
+def _may_read(session: Session, act: Actor, earlier: works.SubmissionView) -> bool:
+    """Return True for staff, the company's own users, and the address that is still its signer in that case.
+
+    A signer who was replaced or erased there does not count, nor does a colleague who only uploaded the list.
+    A personal link never reaches into a case at Strict assurance.
+    """
+    if act.grant is None:
+        return True
+    if act.is_supporter or get_campaign_assurance(session, earlier.campaign_id) is Assurance.strict:
+        return False
+    query = sa.select(SignatureRequest.id).where(
+        is_for_case(earlier.campaign_id),
+        SignatureRequest.member_id == earlier.member_id,
+        SignatureRequest.email_key == session.get_one(SignatureRequest, act.grant.request_id).email_key,
+        ~SignatureRequest.for_works,
+        IS_CURRENT,
+    )
+    return session.scalar(query.limit(1)) is not None
+
+
+def _get_shown_list(session: Session, act: Actor, campaign_id: str, member_id: str, shown: str) -> EarlierList:
+    earlier = find_earlier_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    if earlier is None or earlier.submission.id != shown:
+        raise StaleDataError(msg("The earlier list has changed or is no longer available."))
+    return earlier
+
+
+def copy_earlier_list(
+    session: Session, act: Actor, *, letter_id: str, shown: str, submit: bool = True
+) -> str | None:
+    """Replace the acting member's list with the earlier submission *shown*. Return its digest if submitted.
+
+    Raises `Conflict` if the letter's stage is over, and `StaleDataError` unless that list is on offer.
+    """
+    require_permission(act, Permission.works_submit, member_id=act.member_id)
+    campaign_id, member_id = join_letter(session, act, letter_id=letter_id).campaign_id, act.member_id or ""
+    earlier = _get_shown_list(session, act, campaign_id, member_id, shown)
+    reuse.fill_list(session, act, campaign_id, member_id, earlier.load_works(session), earlier.limit)
+    if not submit:
+        return None
+    return works.submit_list(
+        session, act, campaign_id=campaign_id, member_id=member_id, consent=earlier.limit
+    ).digest
+
+
+def copy_for_signing(session: Session, act: Actor, *, round_id: str, shown: str) -> str | None:
+    """Call `copy_earlier_list`, unless a colleague or a repeated form has submitted a list meanwhile."""
+    stage = get_own_stage(session, act, round_id=round_id)
+    if stage.round_id != round_id or not stage.is_open(act.at):
+        return None
+    join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.
+    if get_current_submission(session, stage.campaign_id, act.member_id or "").id:
+        return None
+    return copy_earlier_list(session, act, letter_id=stage.letter_id, shown=shown)
+
+
+def provide_list(
+    session: Session,
+    act: Actor,
+    *,
+    campaign_id: str,
+    member_id: str,
+    rows: Iterable[works.WorkRow] = (),
+    earlier_id: str = "",
+) -> works.SubmissionView:
+    """Submit, as staff, *rows* or the earlier list *earlier_id*. Only a later signature puts it in a letter.
+
+    Raises `Conflict` if the company has a list of its own, does not take part or can no longer sign.
+    """
+    require_permission(act, Permission.works_accept)
+    campaigns.lock_campaign(session, campaign_id)
+    stages = get_case_stages(session, campaign_id, member_id).values()
+    is_closed = bool(stages) and not any(stage.is_open(act.at) for stage in stages)
+    if campaigns.get_participant(session, campaign_id, member_id).state in {"declined", "left"} or is_closed:
+        raise Conflict(msg("A list cannot be added, because signing has closed or the company is not taking part."))
+    limit = works.WorkListing.public  # The listing choice that comes with the signature decides.
+    if earlier_id:
+        earlier = _get_shown_list(session, act, campaign_id, member_id, earlier_id)
+        rows, limit = earlier.load_works(session), earlier.limit
+    return reuse.submit_for_member(session, act, campaign_id, member_id, rows, limit)

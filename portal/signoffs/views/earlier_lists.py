@@ -1,0 +1,119 @@
+"""Pages on which a company reuses its earlier works list, and staff provide a list for a company."""
+
+from __future__ import annotations
+
+from flask import redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.errors import NotFound, PortalError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.members import service as members
+from portal.signoffs.answers.participation import get_own_stage
+from portal.signoffs.forms.answers import SignoffForm
+from portal.signoffs.schedule import earlier_lists
+from portal.signoffs.views.answers import keep_answer
+from portal.signoffs.views.base import bp
+from portal.web import imports
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.forms import Form
+from portal.web.installation import current_temp_files
+from portal.web.responses import flash_and_redirect, flash_message
+from portal.works.fields.schema import WORKS_SCHEMA
+from portal.works.fields.work import LISTING_LABELS
+from portal.works.formats import spreadsheet
+from portal.works.forms import WorksFileForm
+from portal.works.submissions.reuse import has_own_list
+from portal.works.views.base import render_page
+
+
+@bp.app_template_global()
+def earlier_list(campaign_id: str, member_id: str | None = None) -> earlier_lists.EarlierList | None:
+    """Return the earlier list that the user may reuse, by default for their own company."""
+    act = current_actor()
+    return db.read(
+        earlier_lists.find_earlier_list, act, campaign_id=campaign_id, member_id=member_id or act.member_id or ""
+    )
+
+
+@route(bp, "/drafts/<letter_id>/works/earlier", Permission.works_submit, methods=("GET", "POST"))
+def reuse_works(letter_id: str) -> ResponseReturnValue:
+    """Show the company's earlier list. A POST submits a copy of it, or opens the copy for editing."""
+    act, form = current_actor(), Form()
+    stage = db.read(get_own_stage, act, letter_id=letter_id)
+    if form.validate_on_submit():
+        if stage.round_id and (response := keep_answer(stage.round_id, SignoffForm())):
+            return response
+        with form.catch_errors(PortalError, inline=False):
+            shown, submit = request.form.get("list", ""), request.form.get("do") != "update"
+            db.run(earlier_lists.copy_earlier_list, act, letter_id=letter_id, shown=shown, submit=submit)
+            if not submit:
+                return redirect(url_for("works.show", campaign_id=stage.campaign_id), 303)
+            return flash_and_redirect(msg("Works list submitted."), "signoffs.letter", letter_id=letter_id)
+    earlier = earlier_list(stage.campaign_id) if stage.collects_works and stage.is_open(act.at) else None
+    page = render_template(
+        "signoffs/reuse_works.html",
+        stage=stage,
+        form=form,
+        earlier=earlier,
+        rows=db.fetch(earlier.load_works) if earlier else (),
+        listings=LISTING_LABELS,
+    )
+    return page, form.status_code
+
+
+@route(bp, "/campaigns/<campaign_id>/works/members/<member_id>/add", Permission.works_accept, methods=("GET", "POST"))
+def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
+    """Offer a company its earlier list, or preview and submit a file that it sent to staff.
+
+    The file waits in temporary storage, because the list's draft and pending upload are the company's own.
+    """
+    act, form = current_actor(), WorksFileForm()
+    db.fetch(campaigns.get_participant, campaign_id, member_id)
+    db.fetch(campaigns.require_collects_works, campaign_id)
+    digest, earlier_id, result = request.form.get("stored", ""), request.form.get("list", ""), None
+    with form.catch_errors(PortalError, inline=False):
+        if not digest and not earlier_id and form.validate_on_submit():
+            digest = current_temp_files().put(form.file.data.read(spreadsheet.MAX_BYTES + 1))
+        result = _read_file(form, digest) if digest else None
+        is_ready = result and not result.left_out and not form.problems and request.form.get("do") == "submit"
+        if imports.has_changed_settings(request.form, WORKS_SCHEMA):
+            flash_message(imports.SETTINGS_CHANGED)
+        elif earlier_id or is_ready:
+            db.run(
+                earlier_lists.provide_list,
+                act,
+                campaign_id=campaign_id,
+                member_id=member_id,
+                rows=result.rows if result else (),
+                earlier_id=earlier_id,
+            )
+            message = msg("List added. It goes into the letter only once the company signs with it.")
+            return flash_and_redirect(message, "works.show", campaign_id=campaign_id)
+    page = render_page(
+        "provide",
+        act,
+        campaign_id,
+        form=form,
+        member=db.fetch(members.load_member, member_id),
+        has_own_list=db.fetch(has_own_list, campaign_id, member_id),
+        stored=digest,
+        result=result,
+        preview=result and imports.ImportPreview(result.report, WORKS_SCHEMA, result.options.as_choices()),
+    )
+    return page, form.status_code
+
+
+def _read_file(form: Form, digest: str) -> spreadsheet.ReadResult:
+    """Read the stored file with the posted settings or, if they are invalid, with the previous ones."""
+    try:
+        data = current_temp_files().get(digest)
+    except (NotFound, ValueError) as error:
+        raise spreadsheet.ReadError(msg("The file is no longer available. Upload it again.")) from error
+    choices = imports.read_import_choices({}, WORKS_SCHEMA, state=request.form.get(imports.STATE_FIELD, ""))
+    with form.catch_errors(ValidationError, inline=False):
+        choices = imports.read_import_choices(request.form, WORKS_SCHEMA)
+    return spreadsheet.read_works_file(data, wanted=spreadsheet.WorksImportOptions.from_choices(choices))
