@@ -115,7 +115,14 @@ def reserve_issue(
     """
     require_permission(act, Permission.letter_issue, about=step_up_binding(letter_id))
     return _reserve(
-        session, act, letter_id, house, changes_digest, accept_overdue=accept_overdue, entries=entries, accept_empty_annex=accept_empty_annex
+        session,
+        act,
+        letter_id,
+        house,
+        changes_digest,
+        accept_overdue=accept_overdue,
+        entries=entries,
+        accept_empty_annex=accept_empty_annex,
     )
 
 
@@ -157,7 +164,14 @@ def countersign_and_issue(
         entries=entries,
     )
     if after != before.countersigning and after.state == "complete":
-        issue = _reserve(session, act, before.letter_id, house, accept_overdue=accept_overdue, accept_empty_annex=accept_empty_annex)
+        issue = _reserve(
+            session,
+            act,
+            before.letter_id,
+            house,
+            accept_overdue=accept_overdue,
+            accept_empty_annex=accept_empty_annex,
+        )
         campaigns.record_letter_issued(session, act, campaign_id=issue.campaign_id, reference=issue.reference)
         return issue
     return find_letter_issue(session, before.letter_id)
@@ -196,7 +210,9 @@ def _reserve(
         and checked.record["schedule"]
         and not list_edition_works(checked.record, list_editions(checked.record)[0], checked.works)
     ):
-        raise StaleDataError(msg("The annex lists no works. Confirm that you want to issue the letter anyway."))
+        raise StaleDataError(
+            msg("The annex lists no works. Confirm that you want to issue the letter anyway.")
+        )
     issue_id = new_id()
     reference = _assign_reference(session, act, house)
     record, works = add_reference(checked.record, reference, house), checked.works

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 
-from flask import request, Blueprint, Response, send_file
+from flask import Blueprint, Response, request, send_file
 
 bp = Blueprint("letters", __name__)
 

@@ -53,7 +53,8 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
             changes_digest=request.form.get("changes"),
             entries=request.form.get("entries"),
             house=installation,
-            accept_overdue=bool(request.form.get("accept_overdue")), accept_empty_annex=accepts_empty_annex(),
+            accept_overdue=bool(request.form.get("accept_overdue")),
+            accept_empty_annex=accepts_empty_annex(),
         )
     except PortalError as error:
         return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))

@@ -128,7 +128,8 @@ def reserve(letter_id: str) -> ResponseReturnValue:
                 house=current_installation(),
                 changes_digest=request.form.get("changes"),
                 entries=request.form.get("entries"),
-                accept_overdue=bool(request.form.get("accept_overdue")), accept_empty_annex=accepts_empty_annex(),
+                accept_overdue=bool(request.form.get("accept_overdue")),
+                accept_empty_annex=accepts_empty_annex(),
             )
         except (StaleDataError, StepUpRequiredError, ValidationError) as error:
             problems = (FieldError("", error.sentence),)

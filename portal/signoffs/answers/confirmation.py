@@ -34,7 +34,9 @@ from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import APPROVALS, Round
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.grants import declare_authority
+from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import build_round_view
+from portal.works import service as works
 
 UNSEEN: Final = "unseen"
 
@@ -83,12 +85,21 @@ def check_link_answer(
 
 
 def submit_answer(
-    session: Session, act: Actor, /, *, round_id: str, title: str, earlier: str, **answer: Any
+    session: Session,
+    act: Actor,
+    /,
+    *,
+    round_id: str,
+    title: str,
+    earlier: str,
+    asks_list: bool = False,
+    **answer: Any,
 ) -> ReceiptView:
     """Record a requested signer's job title, then call `submit_signoff` with *answer*.
 
     A link's form may leave *title* empty to keep the one declared before. *earlier* is empty for a client
     that chooses every consent itself. Raises `ConfirmationRequiredError`, and the errors of `submit_signoff`.
+    With *asks_list*, a company without a works list must first choose to sign without one.
     """
     approves = answer["decision"] in APPROVALS
     if approves and earlier == UNSEEN:
@@ -98,12 +109,23 @@ def submit_answer(
         # Lock the roll entry now, so that no colleague answers between this check and the sign-off.
         member_id = preconditions.lock_roll_entry(session, act, row).member_id
         view = build_round_view(session, row)
-        if _needs_confirmation(session, view, member_id, title, earlier, answer) and not is_answer_recorded(
-            session, round_id, member_id, answer["key"]
-        ):
+        must_choose = asks_list and not act.is_supporter and _needs_list_choice(session, view, member_id)
+        if (
+            must_choose or _needs_confirmation(session, view, member_id, title, earlier, answer)
+        ) and not is_answer_recorded(session, round_id, member_id, answer["key"]):
             raise ConfirmationRequiredError
     declare_authority(session, act, round_id=round_id, title=title, required=approves)
     return submit_signoff(session, act, round_id=round_id, **answer)
+
+
+def _needs_list_choice(session: Session, view: RoundView, member_id: str) -> bool:
+    """Return True if the company has no list to sign, unless it has signed without one in this case."""
+    if not has_schedule(view.frame):
+        return False
+    latest = works.get_latest_submission(session, view.campaign_id, member_id)
+    if latest is not None:
+        return latest.state == "returned"
+    return "listing" not in (get_earlier_consents(session, view, member_id) or {})
 
 
 def _needs_confirmation(

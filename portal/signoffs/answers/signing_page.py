@@ -40,7 +40,7 @@ from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.schedule.marks import list_marked_titles
 from portal.works import service as works
@@ -64,6 +64,8 @@ class CompanyData:
     behalf: Mapping[str, str]
     latin_name: str = ""
     marked: Sequence[str] = ()
+    has_submitted: bool = False
+    """Whether the company has a submission in the case, even a returned one."""
     printed_person: Mapping[str, str] | None = None
 
 
@@ -97,6 +99,12 @@ class SigningPage:
         )
 
     @property
+    def lacks_list(self) -> bool:
+        """Whether the reader knows that the company has no list for the letter's schedule of works."""
+        is_asked = has_schedule(self.round.frame) and not self.line.is_supporter
+        return is_asked and self.own is not None and self.own.submission is None
+
+    @property
     def offers_latin_name(self) -> bool:
         """Whether the signer can give their name in Latin script as well."""
         return wants_latin_name(self.entry.signer, self.document.languages)
@@ -119,6 +127,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     # A member on the roll can read the round's text even after leaving the campaign.
     document = drafting.load_revision(session, view.revision_id).document
     submission = works.get_latest_submission(session, view.campaign_id, line.member_id)
+    has_submitted = submission is not None
     if submission is not None and submission.state == "returned":
         submission = None
     digests = get_current_digests(view, submission.digest if submission else None)
@@ -146,6 +155,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         own=CompanyData(
             ballot=ballot,
             submission=submission,
+            has_submitted=has_submitted,
             listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in counts.items()),
             context=context,
             position=describe_list_position(line, view.frame["order"]),

@@ -54,6 +54,7 @@ VISIBILITY_LABELS: Final[Mapping[Visibility, LazyMessage]] = {
     Visibility.counts: msg("Number of signatures"),
     Visibility.names: msg("Names of companies that have signed (only those that agree to be named publicly)"),
 }
+NO_LIST: Final = "none"
 LIKE_NAMING: Final = "same"
 """The default listing choice: works are shown wherever the member's name is."""
 _LISTING_BY_NAMING: Final = {"public": "public", "addressee": "addressee", "unnamed": "withheld"}
@@ -92,6 +93,8 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     entry = HiddenField()
     earlier = HiddenField()  # See `portal.signoffs.answers.confirmation`.
     key = HiddenField()
+    asks_list = HiddenField()  # Sent by the page's button, so released clients are not asked to choose.
+    works_choice = HiddenField()  # Without a list: `NO_LIST`, or the id of the submission to reuse.
     decision = RadioField(
         _l("Your company’s answer"),
         choices=[

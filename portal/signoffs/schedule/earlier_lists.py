@@ -42,7 +42,9 @@ class EarlierList:
         return reuse.load_reusable_works(session, self.submission.id, self.limit)
 
 
-def find_earlier_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> EarlierList | None:
+def find_earlier_list(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str
+) -> EarlierList | None:
     """Return the company's last list from another case, or None if there is none that the actor may read."""
     require_permission(act, Permission.works_read, member_id=member_id)
     last = reuse.find_last_list(session, campaign_id, list_company_ids(session, member_id))
@@ -73,7 +75,9 @@ def _may_read(session: Session, act: Actor, earlier: works.SubmissionView) -> bo
     return session.scalar(query.limit(1)) is not None
 
 
-def _get_shown_list(session: Session, act: Actor, campaign_id: str, member_id: str, shown: str) -> EarlierList:
+def _get_shown_list(
+    session: Session, act: Actor, campaign_id: str, member_id: str, shown: str
+) -> EarlierList:
     earlier = find_earlier_list(session, act, campaign_id=campaign_id, member_id=member_id)
     if earlier is None or earlier.submission.id != shown:
         raise StaleDataError(msg("The earlier list has changed or is no longer available."))
@@ -127,8 +131,12 @@ def provide_list(
     stages = get_case_stages(session, campaign_id, member_id).values()
     is_closed = bool(stages) and not any(stage.is_open(act.at) for stage in stages)
     if campaigns.get_participant(session, campaign_id, member_id).state in {"declined", "left"} or is_closed:
-        raise Conflict(msg("A list cannot be added, because signing has closed or the company is not taking part."))
-    limit = works.WorkListing.public  # The listing choice that comes with the signature decides.
+        raise Conflict(
+            msg("A list cannot be added, because signing has closed or the company is not taking part.")
+        )
+    # A first list has no limit of its own, so that the signer's listing choice decides.
+    current = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    limit = current.consent if current.submission else works.WorkListing.public
     if earlier_id:
         earlier = _get_shown_list(session, act, campaign_id, member_id, earlier_id)
         rows, limit = earlier.load_works(session), earlier.limit

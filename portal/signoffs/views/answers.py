@@ -37,6 +37,7 @@ from portal.signoffs.answers.signing_page import SigningPage, load_signing_page,
 from portal.signoffs.consents import describe_listing, narrow_consents
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import (
+    NO_LIST,
     LiftReservationForm,
     SignoffForm,
     WithdrawSignoffForm,
@@ -51,6 +52,7 @@ from portal.signoffs.preconditions import (
 )
 from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.schedule.earlier_lists import copy_for_signing
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
 from portal.web.access import route
@@ -120,12 +122,15 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
             unsent_answers.discard_answer(act.member_id)
             notice = msg("Answer prepared. Your company’s signers will be notified.")
             return flash_and_redirect(notice, "signoffs.sign", round_id=round_id)
+        if form.approves and form.works_choice.data not in (None, "", NO_LIST):
+            _reuse_list(act, round_id, form)
         receipt = db.run(
             submit_answer,
             form.verify_step_up(),
             round_id=round_id,
             title=form.title.data or "",
             earlier=form.earlier.data or "",
+            asks_list=bool(form.asks_list.data) and form.works_choice.data != NO_LIST,
             key=form.key.data or "",
             entry=form.entry.data or "",
             latin_name=form.entered_latin_name,
@@ -137,6 +142,20 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
     unsent_answers.discard_answer(act.member_id)
     message = msg("Your answer has been recorded. This is your receipt.")
     return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
+
+
+def _reuse_list(act: Actor, round_id: str, form: SignoffForm) -> None:
+    """Submit the earlier list that the signer chose, and bind the form to the copy.
+
+    Raises `ConfirmationRequiredError` if the signer has yet to see which of its works an annex marks, or used
+    a passkey, which is bound to the page without the list.
+    """
+    if digest := db.run(copy_for_signing, act, round_id=round_id, shown=form.works_choice.data):
+        form.submission.data = digest
+        page = db.read(load_signing_page, act, source=round_id)
+        if form.passkey.data or (page.own and page.own.marked):
+            form.passkey.data = ""
+            raise ConfirmationRequiredError
 
 
 def _render_unrecorded(
@@ -251,6 +270,8 @@ def _prepare_form(page: SigningPage, form: SignoffForm) -> None:
         form.decision.choices = [
             choice for choice in form.decision.choices if choice[0] in SUPPORTER_DECISIONS
         ]
+    if page.own and not page.own.has_submitted and "listing" in (page.own.context.last_consents or {}):
+        form.works_choice.data = form.works_choice.data or NO_LIST
     if page.own and form.entered_latin_name is None:
         form.latin_name.data = page.own.latin_name
     if page.own and form.entered_person is None:

@@ -29,13 +29,19 @@ from portal.works.forms import WorksFileForm
 from portal.works.submissions.reuse import has_own_list
 from portal.works.views.base import render_page
 
+_FOLDER = "staff-lists"
+"""Keeps a posted digest from naming any other temporary file."""
+
 
 @bp.app_template_global()
 def earlier_list(campaign_id: str, member_id: str | None = None) -> earlier_lists.EarlierList | None:
     """Return the earlier list that the user may reuse, by default for their own company."""
     act = current_actor()
     return db.read(
-        earlier_lists.find_earlier_list, act, campaign_id=campaign_id, member_id=member_id or act.member_id or ""
+        earlier_lists.find_earlier_list,
+        act,
+        campaign_id=campaign_id,
+        member_id=member_id or act.member_id or "",
     )
 
 
@@ -65,7 +71,12 @@ def reuse_works(letter_id: str) -> ResponseReturnValue:
     return page, form.status_code
 
 
-@route(bp, "/campaigns/<campaign_id>/works/members/<member_id>/add", Permission.works_accept, methods=("GET", "POST"))
+@route(
+    bp,
+    "/campaigns/<campaign_id>/works/members/<member_id>/add",
+    Permission.works_accept,
+    methods=("GET", "POST"),
+)
 def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     """Offer a company its earlier list, or preview and submit a file that it sent to staff.
 
@@ -77,7 +88,7 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     digest, earlier_id, result = request.form.get("stored", ""), request.form.get("list", ""), None
     with form.catch_errors(PortalError, inline=False):
         if not digest and not earlier_id and form.validate_on_submit():
-            digest = current_temp_files().put(form.file.data.read(spreadsheet.MAX_BYTES + 1))
+            digest = current_temp_files().below(_FOLDER).put(form.file.data.read(spreadsheet.MAX_BYTES + 1))
         result = _read_file(form, digest) if digest else None
         is_ready = result and not result.left_out and not form.problems and request.form.get("do") == "submit"
         if imports.has_changed_settings(request.form, WORKS_SCHEMA):
@@ -110,7 +121,7 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
 def _read_file(form: Form, digest: str) -> spreadsheet.ReadResult:
     """Read the stored file with the posted settings or, if they are invalid, with the previous ones."""
     try:
-        data = current_temp_files().get(digest)
+        data = current_temp_files().below(_FOLDER).get(digest)
     except (NotFound, ValueError) as error:
         raise spreadsheet.ReadError(msg("The file is no longer available. Upload it again.")) from error
     choices = imports.read_import_choices({}, WORKS_SCHEMA, state=request.form.get(imports.STATE_FIELD, ""))

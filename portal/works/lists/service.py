@@ -252,7 +252,9 @@ def replace_rows(
     return write_rows(session, act, row, rows, add=add)
 
 
-def write_rows(session: Session, act: Actor, row: WorksList, rows: Iterable[WorkRow], *, add: bool = False) -> int:
+def write_rows(
+    session: Session, act: Actor, row: WorksList, rows: Iterable[WorkRow], *, add: bool = False
+) -> int:
     """Do the work of `replace_rows` on a locked list. For this package only."""
     works = WorkColumns.from_rows(rows)
     first = max_row_number(session, row.id) + 1 if add else 1

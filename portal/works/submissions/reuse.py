@@ -67,7 +67,12 @@ def load_reusable_works(session: Session, submission_id: str, limit: WorkListing
 
 
 def fill_list(
-    session: Session, act: Actor, campaign_id: str, member_id: str, rows: Iterable[WorkRow], consent: WorkListing
+    session: Session,
+    act: Actor,
+    campaign_id: str,
+    member_id: str,
+    rows: Iterable[WorkRow],
+    consent: WorkListing,
 ) -> WorksList:
     """Make the list, in whatever state, a draft of *rows* with the default *consent*. Return it locked."""
     row = lists.lock_or_create_list(session, act, campaign_id, member_id)
@@ -87,7 +92,12 @@ def has_own_list(session: Session, campaign_id: str, member_id: str) -> bool:
 
 
 def submit_for_member(
-    session: Session, act: Actor, campaign_id: str, member_id: str, rows: Iterable[WorkRow], consent: WorkListing
+    session: Session,
+    act: Actor,
+    campaign_id: str,
+    member_id: str,
+    rows: Iterable[WorkRow],
+    consent: WorkListing,
 ) -> SubmissionView:
     """Submit *rows* as provided by staff. Raise `Conflict` rather than replace the member's own list."""
     campaigns.ensure_joined(session, act, campaign_id, member_id)

@@ -193,7 +193,12 @@ def submit_locked_list(
 
 
 def _create_submission(
-    session: Session, act: Actor, works_list: WorksList, columns: Mapping[str, Sequence[Any]], *, by_staff: bool
+    session: Session,
+    act: Actor,
+    works_list: WorksList,
+    columns: Mapping[str, Sequence[Any]],
+    *,
+    by_staff: bool,
 ) -> Submission:
     last_number = session.scalar(
         sa.select(sa.func.max(Submission.number)).where(

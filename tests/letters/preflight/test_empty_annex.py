@@ -1,0 +1,29 @@
+"""An annex without works is acknowledged on every page that issues a letter."""
+
+import pytest
+
+from portal import db
+from portal.letters.service import find_letter_issue
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("by_officer", [True, False])
+def test_empty_annex_must_be_acknowledged(portal, by_officer):
+    scenario = portal.scenario
+    scenario.submissions.clear()
+    portal.open()
+    scenario.carry(0, 1)
+    act, page = scenario.officers[0], f"/rounds/{scenario.round.id}"
+    path = f"{page}/issue"
+    assert "without a list</a><br><small>Company 0, Inc.; Company 1, Inc.<" in portal.get(act, page)
+    if not by_officer:
+        scenario.countersign()
+        act = scenario.staff
+        page = path = f"/letters/{scenario.letter_id}/issue"
+    html = portal.get(act, page)
+    assert 'name="accept_empty_annex"' in html
+    assert 'name="asks_annex"' in html
+    assert "The annex lists no works." in portal.post(act, path, 422, page=page, asks_annex="1").text
+    assert db.fetch(find_letter_issue, scenario.letter_id) is None
+    portal.post(act, path, page=page, asks_annex="1", accept_empty_annex="1")
+    assert db.fetch(find_letter_issue, scenario.letter_id)

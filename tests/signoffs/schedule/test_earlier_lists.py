@@ -1,0 +1,181 @@
+"""A company reuses its list from an earlier case, and staff add a list for it."""
+
+import io
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.core.errors import Conflict, Forbidden
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
+from portal.signoffs.schedule.earlier_lists import find_earlier_list, provide_list
+from portal.works import service as works
+from portal.works.lists.service import reopen_list
+from tests.application.html_checks import ValidatingClient
+from tests.identity.pages import small_app
+from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
+from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
+from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.signoffs.views.test_voting import Site
+
+OTHER = "successor@company.example"
+ROWS = [works.WorkRow("Moon"), works.WorkRow("Secret Sequel", consent=works.WorkListing.withheld)]
+
+
+@pytest.fixture
+def site(tmp_path, database):
+    """Open a first case, in which the first company has a signer and a submitted list."""
+    app = small_app(tmp_path / "data")
+    app.test_client_class = ValidatingClient
+    site = Site(app, open_vote(build_scenario(at=start_of_minute())))
+    send_request(site.scenario)
+    db.run(works.replace_rows, site.member(0), **scope(site), rows=ROWS)
+    site.earlier = db.run(works.submit_list, site.member(0), **scope(site), consent="public")
+    site.scenario.submissions = {site.earlier.member_id: site.earlier}
+    return site
+
+
+def scope(site):
+    return {"campaign_id": site.scenario.campaign_id, "member_id": site.scenario.member_ids[0]}
+
+
+def start_next_case(site, email=EMAIL):
+    scenario = site.scenario
+    scenario.campaign_id, scenario.letter_id = db.run(
+        create_test_campaign, scenario.staff, member_ids=scenario.member_ids
+    )
+    scenario.publish()
+    send_request(open_vote(scenario), email)
+
+
+def reach_choice(site, email=EMAIL):
+    return sign(open_link(site, email), email, works_choice=None)
+
+
+def get_answer(site):
+    return db.read(signoffs.get_ballot, site.member(0), round_id=site.scenario.round.id).stands
+
+
+def list_signed_works(site):
+    return {
+        row.title: row.consent for row in db.fetch(works.load_submission_rows, get_answer(site).submission_id)
+    }
+
+
+def open_staff_page(site):
+    client = site.client(site.scenario.staff)
+    tab = Page(client, client.get(f"/campaigns/{site.scenario.campaign_id}/works"))
+    (path,) = tab.html.xpath("//a[contains(@href, $end)]/@href", end=f"{site.earlier.member_id}/add")
+    return tab.open(path)
+
+
+@pytest.mark.both_databases
+@pytest.mark.parametrize("listing", [pytest.param("public", marks=pytest.mark.integration), "addressee"])
+def test_same_signer_reuses_list_with_its_restrictions_in_three_submissions(site, listing):
+    site.scenario.sign(0, consents=CONSENTS | {"listing": listing})
+    start_next_case(site)
+    assert "2 works" not in open_link(site).text
+    page = reach_choice(site)
+    assert "Use the list that you sent on" in page.text
+    assert ("As last time" in page.text) == (listing != "public")
+    for _ in range(2):  # A repeated form copies nothing again.
+        assert "This is your receipt." in page.press("Confirm and sign", works_choice=site.earlier.id).text
+    assert list_signed_works(site) == {"Moon": listing, "Secret Sequel": "withheld"}
+    assert db.fetch(works.get_latest_submission, **scope(site)).number == 1
+
+
+def assert_list_is_hidden(site, email):
+    page = reach_choice(site, email)
+    path = f"/drafts/{site.scenario.letter_id}/works/earlier"
+    assert "2 works" not in page.text
+    assert "No earlier list is available" in page.open(path).text
+    assert "no longer available" in page.press("Confirm and sign", works_choice=site.earlier.id).text
+    assert db.fetch(works.get_latest_submission, **scope(site)) is None
+    return page
+
+
+def test_new_signer_cannot_read_earlier_list_until_staff_offer_it(site):
+    start_next_case(site, OTHER)
+    page = assert_list_is_hidden(site, OTHER)
+    assert "Added by the association" in open_staff_page(site).press("Offer this list").text
+    assert "Secret Sequel" in page.open(f"/campaigns/{site.scenario.campaign_id}/works").text
+    page = page.press("Confirm and sign")
+    assert "The association added this list" in page.text
+    assert get_answer(site) is None
+    page.press("Approve and sign")
+    assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld"}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("role", ["replaced", "uploader", "other company", "strict"])
+def test_only_current_signer_of_a_standard_case_reads_its_list(site, role):
+    if role == "replaced":
+        send_request(site.scenario, OTHER)
+    elif role == "uploader":
+        send_request(site.scenario, OTHER, act=site.member(0), use_case=requests.request_works)
+    elif role == "other company":
+        send_request(site.scenario, OTHER, member=1)
+    else:
+        table = db.Base.metadata.tables["campaign"]
+        db.run(lambda session, _act: session.execute(table.update().values(strict=True)), site.scenario.staff)
+    email = EMAIL if role in {"replaced", "strict"} else OTHER
+    start_next_case(site, email)
+    assert_list_is_hidden(site, email)
+
+
+def test_signing_without_list_is_chosen_once(site):
+    start_next_case(site)
+    page = reach_choice(site)
+    assert page.value("works_choice") is None
+    page.press("Confirm and sign", works_choice=None)
+    assert get_answer(site) is None
+    page.press("Confirm and sign", works_choice="none")
+    assert get_answer(site).works == 0
+    assert "This is your receipt." in reach_choice(site).text
+
+
+@pytest.mark.integration
+def test_earlier_list_is_updated_without_losing_the_answer(site):
+    start_next_case(site)
+    page = reach_choice(site).press("View or update the earlier list", naming="unnamed")
+    assert "Secret Sequel" in page.press("Update it first").text
+    draft = db.read(works.get_works_list, site.member(0), **scope(site))
+    assert (draft.open, draft.count, draft.submission) == (True, 2, None)
+    page = page.open(f"/rounds/{site.scenario.round.id}/sign")
+    assert "replaces your current one" in page.text
+    page = page.press(page.html.xpath("normalize-space(//button[@name='list'])"))
+    assert "Your list has 2 works." in page.text
+    assert page.value("naming") == "unnamed"
+
+
+def test_reopened_list_is_not_offered(site):
+    elsewhere = scope(site) | {"campaign_id": "0" * 32}
+    assert db.read(find_earlier_list, site.member(0), **elsewhere).submission == site.earlier
+    db.run(reopen_list, site.member(0), **scope(site))
+    assert db.read(find_earlier_list, site.member(0), **elsewhere) is None
+
+
+def test_staff_upload_is_previewed_and_shown_before_signing(site):
+    start_next_case(site)
+    page = open_staff_page(site)
+    invalid = page.press("Upload", file=(io.BytesIO(b"Title,Share\nSun,50%\nStar,lots"), "works.csv"))
+    assert "1 row has errors." in invalid.press("Update preview", do="submit").text
+    assert "no longer available" in invalid.press("Update preview", stored="gone").text
+    page.press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv")).press("Submit this list")
+    paper = page.open(f"/rounds/{site.scenario.round.id}/heard/{site.earlier.member_id}")
+    assert paper.value("submission") == db.fetch(works.get_latest_submission, **scope(site)).digest
+    page = reach_choice(site)
+    assert "The association added this list" in page.text
+    page.press("Confirm and sign")
+    assert list_signed_works(site) == {"Sun": "public"}
+
+
+def test_staff_cannot_replace_own_list_or_add_one_after_signing_ends(site):
+    staff = site.scenario.staff
+    with pytest.raises(Forbidden):
+        db.run(provide_list, site.member(0), **scope(site), rows=ROWS)
+    with pytest.raises(Conflict, match="its own list"):
+        db.run(provide_list, staff, **scope(site), rows=ROWS)
+    with pytest.raises(Conflict, match="signing has closed"):
+        db.run(provide_list, site.scenario.at(staff, staff.at + timedelta(days=30)), **scope(site), rows=ROWS)
