@@ -6,6 +6,7 @@ from datetime import timedelta
 import pytest
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, Forbidden
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
@@ -17,6 +18,7 @@ from tests.identity.pages import small_app
 from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.signoffs.views.test_signing_page import get_answer, read_defaults, set_invited
 from tests.signoffs.views.test_voting import Site
 
 OTHER = "successor@company.example"
@@ -45,8 +47,11 @@ def start_next_case(site, email=EMAIL):
     scenario.campaign_id, scenario.letter_id = db.run(
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
+    for member_id in scenario.member_ids:
+        db.run(campaigns.ensure_joined, scenario.staff, scenario.campaign_id, member_id)
     scenario.publish()
     send_request(open_vote(scenario), email)
+    set_invited(site)
 
 
 def reach_choice(site, email=EMAIL):
