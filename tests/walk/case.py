@@ -74,7 +74,9 @@ class CaseActors(Actors):
 
         yield from self._manage(goals.RECORD_DELIVERY, letter)
         summary = f"They will talk only to {discreet}, about {get_work_title(discreet)}."
-        yield from self._manage(goals.RECORD_REPLY, letter, summary=summary)
+        yield from self._manage(
+            goals.RECORD_REPLY, letter, summary=summary, demand_1="met", demand_2="refused"
+        )
         yield from self._merge(successor, wavering, letter)
 
         draft = yield from self._manage(goals.FOLLOW_UP, letter)
