@@ -447,7 +447,8 @@ def _build_signature_reason(record: Mapping[str, Any], edition: records.EditionK
         next(iter(signature["names"].values()), "") for signature in record["countersignatures"]
     )
     text = f"{record['reference']}, {edition.value} edition; countersigned by {officers}"
-    return f"REHEARSAL 予行 – not a letter. {text}" if record["rehearsal"] else text
+    stamp = "REHEARSAL 予行" if "ja" in record["languages"] else "REHEARSAL"
+    return f"{stamp} – not a letter. {text}" if record["rehearsal"] else text
 
 
 def _register_editions(

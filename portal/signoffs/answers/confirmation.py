@@ -22,6 +22,7 @@ from portal.signoffs import preconditions
 from portal.signoffs.answers.entry import (
     get_printed_signer,
     may_print_signer,
+    parse_english_title,
     parse_latin_name,
     parse_printed_person,
     wants_latin_name,
@@ -82,6 +83,7 @@ def check_link_answer(
     parse_printed_person(view.frame, link.member_id, naming, answer.get("printed_person"))
     if approves and wants_latin_name(get_printed_signer(view.frame, link.member_id, link.name), view.subject):
         parse_latin_name(latin_name)
+    parse_english_title(answer.get("english_title", "") if approves else "")
 
 
 def submit_answer(

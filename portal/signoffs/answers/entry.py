@@ -27,7 +27,7 @@ from portal.lib.pdf.text.sequences import remove_joiners
 from portal.members import service as members
 from portal.members.names import get_letter_names
 from portal.members.registry.printing import check_printable
-from portal.signoffs.answers.history import get_last_latin_name
+from portal.signoffs.answers.history import get_last_english_title, get_last_latin_name
 from portal.signoffs.consents import Consents, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.rounds.frame import list_issuer_ids
@@ -203,6 +203,31 @@ def add_latin_name(
         entered = get_last_latin_name(session, view.letter_id, member_id, signer["name"])
     name = parse_latin_name(entered)
     return {**printed, "signer": {**signer, "latin_name": name}} if name else printed
+
+
+def parse_english_title(text: str) -> str:
+    """Return a job title on one line, or "" if none was entered. Raises `ValidationError`."""
+    title = " ".join(text.split())
+    if title and (error := check_text(title, _MAX_PRINTED_TEXT) or check_printable(title)):
+        raise ValidationError([FieldError("english_title", error)])
+    return title
+
+
+def add_english_title(
+    session: Session, view: RoundView, member_id: str, printed: dict[str, Any] | None, entered: str
+) -> dict[str, Any] | None:
+    """Add an English job title to the result of `confirm_entry`, for a letter in Japanese and English.
+
+    If *entered* is blank, an earlier translation of the same title is used. Raises `ValidationError`.
+    """
+    titles = list((printed or {}).get("signer", {}).get("title", {}).values())
+    if not printed or len(titles) != 1 or not {"ja", "en"} <= set(view.subject):
+        return printed
+    english = parse_english_title(entered) or get_last_english_title(
+        session, view.letter_id, member_id, titles[0]
+    )
+    signer = {**printed["signer"], "title": {"ja": titles[0], "en": english}}
+    return {**printed, "signer": signer} if english else printed
 
 
 def parse_printed_person(

@@ -68,6 +68,13 @@ def get_last_latin_name(session: Session, letter_id: str, member_id: str, signer
     return next((entry.get("latin_name", "") for entry in signers if entry and entry["name"] == signer), "")
 
 
+def get_last_english_title(session: Session, letter_id: str, member_id: str, title: str) -> str:
+    """Return the English that the member last gave for a Japanese job *title* on the letter, or ""."""
+    rows = _query_newest_first(session, letter_id, member_id)
+    titles = (row.act.get("printed", {}).get("signer", {}).get("title", {}) for row in rows)
+    return next((entry.get("en", "") for entry in titles if entry.get("ja") == title), "")
+
+
 def get_last_printed_person(session: Session, letter_id: str, member_id: str) -> dict[str, str]:
     """Return `get_printed_person` for the member's last signature of the letter that was not voided."""
     rows = _query_newest_first(session, letter_id, member_id)

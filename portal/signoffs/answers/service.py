@@ -23,7 +23,12 @@ from portal.core.permissions import Permission, Role
 from portal.drafting import read_confirmations
 from portal.signoffs import emails, tally
 from portal.signoffs.answers import merged_entries, preparation
-from portal.signoffs.answers.entry import add_latin_name, confirm_entry, parse_printed_person
+from portal.signoffs.answers.entry import (
+    add_english_title,
+    add_latin_name,
+    confirm_entry,
+    parse_printed_person,
+)
 from portal.signoffs.answers.narrowing import narrow_signoff_rows
 from portal.signoffs.consents import Consents, fit_consents, parse_consents
 from portal.signoffs.dto import ReceiptView, RollLine, RoundView, SignoffView
@@ -97,6 +102,7 @@ def submit_signoff(
     reservation: Mapping[str, str] | None = None,
     entry: str = "",
     latin_name: str | None = None,
+    english_title: str = "",
     printed_person: Mapping[str, str] | None = None,
 ) -> ReceiptView:
     """Record the member's sign-off, superseding any earlier one, and return the receipt.
@@ -141,6 +147,7 @@ def submit_signoff(
     )
     printed = confirm_entry(session, act, view.frame, entry, parsed_consents, authority)
     printed = add_latin_name(session, view, line.member_id, printed, latin_name)
+    printed = add_english_title(session, view, line.member_id, printed, english_title)
     new = NewSignoff(
         round=view,
         line=line,

@@ -110,6 +110,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
         validators=[Optional(), Length(max=MAX_TITLE)],
         render_kw={"autocomplete": "organization-title"},
     )
+    english_title = StringField(_l("Your job title in English (optional)"))
     latin_name = StringField(_l("Your name in Latin letters (optional)"))
     # The page sends these two as hidden fields: its consent sentence covers both.
     text = BooleanField(_l("We approve the text."))
@@ -173,7 +174,13 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     @property
     def typed_answer(self) -> list[tuple[str, str]]:
         """The labels and values of what was entered, as far as it applies to the selected decision."""
-        fields = [self.decision, *([self.naming] if self.approves else []), self.title, self.latin_name]
+        fields = [
+            self.decision,
+            *([self.naming] if self.approves else []),
+            self.title,
+            self.english_title,
+            self.latin_name,
+        ]
         fields += [self[name] for name in self.printed_person if self.approves]
         if self.decision.data == Decision.approve_with_reservation:
             fields.append(self.reservation)

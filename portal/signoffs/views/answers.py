@@ -134,6 +134,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
             key=form.key.data or "",
             entry=form.entry.data or "",
             latin_name=form.entered_latin_name,
+            english_title=form.english_title.data or "",
             printed_person=form.entered_person,
             **form.answer(),
         )

@@ -126,6 +126,7 @@ def test_certificate_lists_the_answer_and_signer_of_every_member_on_the_roll(
     for number, answer in enumerate(("Approved", "Declined", "Abstained")):
         assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Answeredat:" in text
     assert text.count("authority:Director") == 3
+    assert text.count("回答者:Signatory") == 3
     assert text.count("Noanswertothistext") == 2
     assert text.count("長") >= 1_990
     *_, territories, stages, timeline = extract_alt_texts(pdf)
