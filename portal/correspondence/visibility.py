@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -10,7 +11,8 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
-from portal.correspondence.models import MemberAccess, MemberAccessSetting
+from portal.correspondence.models import Delivery, DeliveryState, MemberAccess, MemberAccessSetting
+from portal.letters.register.readers import configure_delivery_check
 from portal.members import service as members
 from portal.signoffs.rounds.case_queries import has_declined
 
@@ -20,6 +22,17 @@ def require_participant(session: Session, act: Actor, campaign_id: str) -> None:
     campaigns.get_campaign(session, act, campaign_id)
     if act.member_id is not None and not campaigns.has_joined(session, campaign_id, act.member_id):
         raise NotFound
+
+
+def _is_delivered(session: Session, issue_id: str) -> bool:
+    """Return True if the letter was sent to a recipient, other than as a copy, and that has not failed."""
+    was_sent = Delivery.state.in_([DeliveryState.dispatched, DeliveryState.confirmed])
+    exists = sa.exists().where(Delivery.issue_id == issue_id, Delivery.is_copy.is_not(True), was_sent)
+    return bool(session.scalar(sa.select(exists)))
+
+
+# On import, so that the worker and commands have it as well as the web application.
+configure_delivery_check(_is_delivered)
 
 
 def get_member_access(session: Session, campaign_id: str) -> MemberAccess:

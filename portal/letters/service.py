@@ -44,6 +44,7 @@ from portal.letters.register import case_names, emails, queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.public_text import check_public_text
 from portal.letters.register.queries import get_latest_copies
+from portal.letters.register.readers import is_withheld_from
 from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -268,8 +269,8 @@ def get_edition(
 ) -> tuple[EditionView, Mapping[str, Any]]:
     """Return a registered edition and its projection. Raise `NotFound` if the actor may not read it.
 
-    Staff may read both editions. Members on the roll may read the public edition, and signatories may also
-    read the addressee edition if the association allows it.
+    Staff may read both editions. Signatories may read the public edition, and the addressee edition if the
+    association allows it. The rest of the roll may read the public edition once it is delivered or published.
     """
     _require_reader(session, act, queries.get_issue_row(session, issue_id))
     edition_row = session.get(Edition, (issue_id, name))
@@ -284,10 +285,12 @@ def may_read_edition(session: Session, act: Actor, issue_id: str, name: str) -> 
 
     The addressee edition names companies that want no publicity, so members that did not sign never get it.
     """
-    if act.is_staff or name == "public":
+    if act.is_staff:
         return True
-    readers = list_addressee_edition_readers(session, issue_id)
-    return not readers.isdisjoint(members.list_represented_ids(session, act))
+    member_ids = members.list_represented_ids(session, act)
+    if is_withheld_from(session, issue_id, member_ids):
+        return False
+    return name == "public" or not list_addressee_edition_readers(session, issue_id).isdisjoint(member_ids)
 
 
 def list_addressee_edition_readers(session: Session, issue_id: str) -> frozenset[str]:

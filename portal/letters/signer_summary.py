@@ -29,7 +29,8 @@ class LetterWithdrawal:
 class SignerSummary:
     """An issued letter as a company sees it. Times are UTC.
 
-    ``edition`` is the fullest one that the company may read, or None if the reader has not been identified.
+    ``edition`` is the fullest one that the company may read, or None if it may read none yet or the reader
+    has not been identified.
     """
 
     issue_id: str
@@ -69,9 +70,12 @@ def find_signer_summary(
     summary = SignerSummary(row.id, row.reference, row.reserved_at, row.published_at)
     if not for_member:
         return summary
+    readable = (
+        name for name in ("addressee", "public") if service.may_read_edition(session, act, row.id, name)
+    )
     return replace(
         summary,
-        edition="addressee" if service.may_read_edition(session, act, row.id, "addressee") else "public",
+        edition=next(readable, None),
         can_remove_name=act.may(Permission.name_withdraw)
         and supplements.is_named_publicly(session, act, issue_id=row.id),
     )

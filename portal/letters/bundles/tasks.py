@@ -60,6 +60,7 @@ def enqueue_bundle(session: Session, act: Actor, *, issue_id: str) -> str:
     issue = service.get_issue(session, act, issue_id)
     if issue.sealed_at is None:
         service.require_in_force(issue)
+    service.get_edition(session, act, issue_id=issue_id, name="public")  # Check access.
     return tasks.enqueue_task(
         session,
         act,
@@ -110,6 +111,7 @@ def collect_bundle_files(
 ) -> tuple[IssueView, bool, dict[str, Fetch]]:
     """Return the issue, whether it is a rehearsal, and a function to fetch each file, by path."""
     issue = service.get_issue(session, act, issue_id)
+    service.get_edition(session, act, issue_id=issue_id, name="public")  # Check access.
     paths: dict[str, Fetch] = {}
     rehearsal = False
     for view in issue.editions:

@@ -12,24 +12,41 @@ from typing import Any, Final
 from cryptography.fernet import InvalidToken
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.actor import Actor
 from portal.core.encryption import create_cipher
 from portal.core.errors import NotFound
 from portal.letters.installation import Installation
 from portal.letters.models import Edition, Issue
+from portal.letters.register.readers import is_withheld_from
 from portal.letters.service import list_addressee_edition_readers
+from portal.notifications.mailer import PermanentMailError
+from portal.notifications.outbox import WITHDRAWN
+from portal.signoffs import tally
 from portal.signoffs.requests import links
 
 _PURPOSE: Final = "letter download"
 
 
 def build_download_context(house: Installation, values: Mapping[str, Any]) -> dict[str, str]:
-    """Return the ``download_path`` for an email about an issued letter, if it goes to a requested signer."""
+    """Return the ``download_path`` for an email about an issued letter, if it goes to a requested signer.
+
+    Raise `PermanentMailError` if the company has lost access by withdrawing since the email was queued.
+    """
+    if values.get("signatory_id") and db.fetch(_has_lost_access, values["issue_id"], values["signatory_id"]):
+        raise PermanentMailError(WITHDRAWN)
     if not values.get("signature_request_id"):
         return {}
     claim = f"{values['issue_id']}:{values['signature_request_id']}"
     token = create_cipher(house.settings.secrets, _PURPOSE).encrypt(claim.encode()).decode()
     return {"download_path": f"/download/{token.rstrip('=')}"}
+
+
+def _has_lost_access(session: Session, issue_id: str, member_id: str) -> bool:
+    # Check for a withdrawal first, so that the large record is not loaded for every email.
+    withdrawals = tally.list_late_withdrawals(session, session.get_one(Issue, issue_id).round_id)
+    has_withdrawn = any(signoff.member_id == member_id for signoff in withdrawals)
+    return has_withdrawn and is_withheld_from(session, issue_id, [member_id])
 
 
 def resolve_download(session: Session, act: Actor, *, token: str, house: Installation) -> tuple[str, str]:
@@ -41,6 +58,8 @@ def resolve_download(session: Session, act: Actor, *, token: str, house: Install
         raise NotFound from None
     issue_id, _, request_id = claim.partition(":")
     request = links.get_request(session, act, request_id, lock=False)
+    if is_withheld_from(session, issue_id, [request.member_id]):
+        raise NotFound
     edition = (
         "addressee" if request.member_id in list_addressee_edition_readers(session, issue_id) else "public"
     )

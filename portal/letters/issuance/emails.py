@@ -1,4 +1,4 @@
-"""Email the sealed letter to staff and to everyone who was asked to sign it."""
+"""Email the sealed letter to staff and its signatories, and notify the others who were asked to sign."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from portal.letters.dto import EditionView
 from portal.letters.models import Issue, IssueState
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register.emails import build_letter_context, iter_recipients
+from portal.letters.register.readers import list_signatory_ids
 from portal.letters.service import list_addressee_edition_readers
 from portal.members import service as members
 from portal.notifications import outbox
@@ -25,12 +26,16 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     readers = list_addressee_edition_readers(session, issue.id)
     # A member can be merged before the letter is sealed. Only the merge target's users inherit its access.
     merged_readers = members.include_merge_targets(session, readers)
+    current_ids = list_signatory_ids(session, issue)
+    merged_ids = members.include_merge_targets(session, current_ids)
     recipients, messages = list(iter_recipients(session, issue.round_id)), []
     secrets = build_link_secrets(session, act, (recipient for _, recipient in recipients))
     for member_id, recipient in recipients:
         by_link = isinstance(recipient, RequestedSigner)
         is_entitled = member_id is None or member_id in (readers if by_link else merged_readers)
         edition = "addressee" if is_entitled and "addressee" in digests else "public"
+        is_signatory = member_id in (current_ids if by_link else merged_ids)
+        is_withheld = member_id is not None and not is_signatory and issue.published_at is None
         file_name = f"{issue.reference}.{edition}.pdf"
         messages.append(
             outbox.build_message(
@@ -41,14 +46,18 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
                 template="letters/issued",
                 context={
                     **build_letter_context(issue, recipient),
-                    "edition": edition,
+                    "edition": "" if is_withheld else edition,
+                    "is_withheld": is_withheld,
+                    "signatory_id": member_id if is_signatory else None,
                     "supplements": issue.record.get("supplements", {}).get("reference"),
                     "is_published": issue.state is IssueState.published,
                     "has_signed": member_id in signatory_ids,
                     "signature_request_id": recipient.id if by_link else None,
                 },
                 secret=secrets.get(recipient.id),
-                attachments=[outbox.MailAttachment(file_name, "application/pdf", digests[edition])],
+                attachments=[]
+                if is_withheld
+                else [outbox.MailAttachment(file_name, "application/pdf", digests[edition])],
             )
         )
     outbox.enqueue_messages(session, messages)

@@ -188,7 +188,7 @@ def _render_issue_page(
         error=error,
         departed=withdrawn,
         holds=quorum_holds,
-        **(_get_addenda_context(issue_id) if issue.editions else {}),
+        **(_get_addenda_context(issue_id) if editions else {}),
     )
 
 

@@ -238,6 +238,7 @@ def test_shared_addressee_edition_is_available_only_to_signers(reserved, install
     scenario, issue = reserved
     worker = app.make_worker(installation)
     worker.drain(scenario.staff.at)
+    db.run(letters.publish_issue, scenario.staff, issue_id=issue.id, confirmed=True)
     signer, _, non_signer = scenario.signatories.values()
     with db.transaction() as session:
         settings_json = json.dumps({"members_get_addressee_edition": True})

@@ -97,11 +97,16 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(
     editions = db.read(letters.get_issue, scenario.staff, issue.id).editions
     by_digest = {edition.file_digest: edition.edition for edition in editions}
     mail = list_mail("letters/issued")
-    received = {context["reader"]: by_digest[context[ATTACHMENTS_KEY][0]["digest"]] for _, context in mail}
+    received = {
+        context["reader"]: by_digest[context[ATTACHMENTS_KEY][0]["digest"]]
+        for _, context in mail
+        if ATTACHMENTS_KEY in context
+    }
     assert OUTSIDER in dict(mail)
     assert received["Officer 0"] == "addressee"
     assert received["Signatory 0"] == ("addressee" if shares_addressee_edition else "public")
-    assert received["Signatory 2"] == received["Outside Counsel"] == "public"
+    assert received.keys().isdisjoint({"Signatory 2", "Outside Counsel"})
+    db.run(letters.publish_issue, scenario.staff, issue_id=mail[0][1]["issue_id"], confirmed=True)
 
     assert [recipient for recipient, context in mail if context["signature_request_id"]] == [OUTSIDER]
     token = build_download_context(installation, dict(mail)[OUTSIDER])["download_path"].rpartition("/")[2]

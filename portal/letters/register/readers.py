@@ -1,0 +1,40 @@
+"""Keep an issued letter from companies that are not its signatories until it is delivered or published."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+
+from sqlalchemy.orm import Session
+
+from portal.drafting import service as drafting
+from portal.letters.models import Issue
+from portal.letters.record.supporters import list_all_named
+from portal.letters.register import queries
+from portal.signoffs import tally
+
+_is_delivered: Callable[[Session, str], bool] | None = None
+
+
+def configure_delivery_check(check: Callable[[Session, str], bool]) -> None:
+    """Install a higher layer's query by issue id. Without it, no letter counts as delivered."""
+    global _is_delivered  # noqa: PLW0603 - set at startup, like the mailer
+    _is_delivered = check
+
+
+def is_withheld_from(session: Session, issue_id: str, member_ids: Iterable[str]) -> bool:
+    """Return True if none of these members may have any edition of the letter yet."""
+    issue = session.get_one(Issue, issue_id)
+    if issue.published_at is not None or (_is_delivered is not None and _is_delivered(session, issue_id)):
+        return False
+    return list_signatory_ids(session, issue).isdisjoint(member_ids)
+
+
+def list_signatory_ids(session: Session, issue: Issue) -> set[str]:
+    """Return the members and supporters on the letter or its supplements that have not withdrawn."""
+    parent = drafting.load_letter(session, issue.letter_id).supplements
+    original = queries.get_issue_by_reference(session, parent.reference) if parent else issue
+    member_ids: set[str] = set()
+    for row in {issue, original, *queries.list_sealed_supplements(session, original)}:
+        withdrawn = {signoff.member_id for signoff in tally.list_late_withdrawals(session, row.round_id)}
+        member_ids |= {entry["member"] for entry in list_all_named(row.record)} - withdrawn
+    return member_ids

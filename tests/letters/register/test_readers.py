@@ -1,0 +1,76 @@
+"""A company that is not a signatory gets the issued letter only once it is delivered or published."""
+
+from contextlib import suppress
+
+import pytest
+
+from portal import db
+from portal.core.errors import NotFound
+from portal.correspondence import service as correspondence
+from portal.letters import service as letters
+from portal.letters.bundles.tasks import collect_bundle_files, enqueue_bundle
+from portal.letters.issuance.download_links import build_download_context, resolve_download
+from portal.notifications.content.rendering import render_email
+from portal.notifications.mailer import PermanentMailError, get_mailer
+from portal.notifications.outbox import ATTACHMENTS_KEY
+from tests.application.small_app import client_of
+from tests.letters.register.issued import SILENT, issue_letter
+from tests.signoffs.requests.helpers import EMAIL
+from tests.signoffs.rounds.test_progress import list_mail
+from tests.signoffs.scenario import start_of_minute
+
+NOTICE = "only after it has been delivered or published"
+
+
+@pytest.fixture
+def issued(app, make_scenario):
+    return issue_letter(app, make_scenario(at=start_of_minute()))
+
+
+def list_routes(issued, member, address):
+    """Return the functions through which a company can get the letter."""
+    act = issued.scenario.signatories[issued.scenario.member_ids[member]]
+    house, issue = issued.app.extensions["rensho-house"], {"issue_id": issued.issue.id}
+    request_id = dict(list_mail("letters/issued"))[address]["signature_request_id"]
+    path = build_download_context(house, issue | {"signature_request_id": request_id})["download_path"]
+    routes = []
+    for function, arguments in {
+        letters.get_edition: issue | {"name": "public"},
+        letters.preview_public_letter: issue,
+        enqueue_bundle: issue,
+        collect_bundle_files: issue | {"house": house},
+        resolve_download: {"token": path.removeprefix("/download/"), "house": house},
+    }.items():
+        with suppress(NotFound):
+            db.run(function, act, **arguments)
+            routes.append(function)
+    return routes
+
+
+def test_company_that_did_not_sign_waits_for_delivery_or_publication(issued):
+    emails, staff = dict(list_mail("letters/issued")), issued.scenario.staff
+    assert ATTACHMENTS_KEY in emails[EMAIL]
+    assert ATTACHMENTS_KEY not in emails[SILENT]
+    assert NOTICE in render_email("letters/issued", "en", emails[SILENT], get_mailer())[1]
+    assert list_routes(issued, 2, SILENT) == []
+    sent = correspondence.ManualDelivery(next(iter(correspondence.DeliveryChannel)), "Legal", staff.at)
+    delivery = issued.run(correspondence.record_delivery, sent=sent)
+    assert len(list_routes(issued, 2, SILENT)) == 5
+    db.run(correspondence.fail_delivery, staff, delivery_id=delivery.id, at=staff.at, note="Returned.")
+    assert list_routes(issued, 2, SILENT) == []
+    issued.run(letters.publish_issue)
+    assert len(list_routes(issued, 2, SILENT)) == 5
+
+
+@pytest.mark.integration
+def test_company_that_withdraws_loses_access_and_its_queued_email(app, issued):
+    assert len(list_routes(issued, 0, EMAIL)) == 5
+    issued.scenario.withdraw(0)
+    assert list_routes(issued, 0, EMAIL) == []
+    with pytest.raises(PermanentMailError):
+        build_download_context(app.extensions["rensho-house"], dict(list_mail("letters/issued"))[EMAIL])
+    client = client_of(app, issued.scenario.signatories[issued.scenario.member_ids[0]])
+    for path in (f"/issues/{issued.issue.id}", f"/rounds/{issued.issue.round_id}/sign"):
+        html = client.get(path).text
+        assert NOTICE in html
+        assert "letter.pdf" not in html
