@@ -108,7 +108,7 @@ def test_sole_staff_user_applies_correction_alone_and_signatures_are_kept(vote):
     assert "signoffs/correction" not in vote.office.column("SELECT template FROM message")
     context = vote.office.column("SELECT context FROM message WHERE template = 'signoffs/corrected'")[0]
     assert json.loads(context)["changes"] == [
-        [f"Please keep the {word} as they are for 14 days." for word in ("feees", "fees")]
+        [f"Please keep the [{word}] as they are for 14 days." for word in ("feees", "fees")]
     ]
 
     vote.sign(1)

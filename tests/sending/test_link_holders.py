@@ -32,6 +32,7 @@ from tests.signoffs.requests.helpers import (
     client_with,
     configure,
     latest_token,
+    read_secret,
     start_code_session,
 )
 from tests.signoffs.requests.test_access import actor_at
@@ -223,3 +224,40 @@ def test_signer_answers_own_claim_but_cannot_read_another_companys_list(holders)
     page = jane.client.get(f"{jane.home}/claims").text
     assert "Alpha Voyage" in page
     assert key not in lxml.html.fromstring(page).xpath("//input/@value")
+
+
+def pass_code_step(client, form, **button):
+    """Submit a link's form, enter the emailed code, and return the page that follows."""
+    html = client.post(form.action, data=dict(form.form_values()) | button).text
+    form = lxml.html.fromstring(html).get_element_by_id("answer-form")
+    values = dict(form.form_values()) | {"email_code": read_secret("signoffs/code")["code"]}
+    return client.post(form.action, data=values, follow_redirects=True).text
+
+
+@pytest.mark.integration
+def test_reply_email_leads_to_its_thread_through_the_code_in_a_new_browser(app, office, holders):
+    comment, _ = add_comment_and_proposal(office, holders[JANE].act)
+    reply = {"text": "Berth fees.", "audience": Audience.participants}
+    db.run(comments.reply_to_comment, office.staff, comment_id=comment.id, **reply)
+    text, token = read_emails("drafting/answered")[JANE]
+    path, client = re.search(r"/sign/\S+", text)[0], app.test_client()
+    html = client.get(path).text
+    assert "Berth fees." not in html
+    (form,) = lxml.html.fromstring(html).xpath("//main//form")
+    assert "Berth fees." in pass_code_step(client, form)
+    assert client.get(path).location.endswith("#discussion")
+    assert "other.example" not in client.get(f"/sign/{token}?passage=//other.example").location
+
+
+@pytest.mark.integration
+def test_propose_a_change_opens_the_paragraph_ready_to_edit(app, office):
+    db.run(
+        sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=parse_signers(LINES)[0]
+    )
+    client, path = app.test_client(), f"/sign/{latest_token()}"
+    page = lxml.html.fromstring(client.get(path).text)
+    passage = page.xpath("//button[@form='propose']/@value")[-1]
+    html = pass_code_step(client, page.get_element_by_id("propose"), passage=passage)
+    (action,) = lxml.html.fromstring(html).xpath("//details[@open]/form/@action")
+    assert action == passage.replace("?propose=", "/proposals/")
+    assert f'href="{passage}"' in client.get(path, follow_redirects=True).text

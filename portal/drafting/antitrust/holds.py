@@ -1,4 +1,4 @@
-"""Hold text flagged under competition (antitrust) law until counsel has reviewed it."""
+"""Hold text flagged under competition (antitrust) law until counsel, or else staff, have reviewed it."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.drafting.antitrust.screening import (
     AntitrustConcern,
     ScreeningFinding,
@@ -26,6 +26,7 @@ from portal.drafting.antitrust.screening import (
 )
 from portal.drafting.models import Comment, Proposal, ProposalState, WordingDecision, WordingHold
 from portal.drafting.text.document import Document
+from portal.members import service as members
 
 LETTER_KIND: Final = "letter"
 """The ``kind`` of a hold on a letter's text, as opposed to a comment or proposal."""
@@ -164,9 +165,8 @@ def require_cleared_text(session: Session, letter_id: str, document: Document) -
     if blocked:
         raise Conflict(
             msg_plural(
-                "Counsel must review %(n)s paragraph for competition law concerns before members can see it.",
-                "Counsel must review %(n)s paragraphs for competition law concerns before members can "
-                "see them.",
+                "%(n)s paragraph must be reviewed for competition law concerns before members can see it.",
+                "%(n)s paragraphs must be reviewed for competition law concerns before members can see them.",
                 len(blocked),
             )
         )
@@ -214,12 +214,22 @@ def get_hold(session: Session, act: Actor, *, hold_id: str) -> HoldView:
     return _to_hold_view(row)
 
 
-def decide_hold(session: Session, act: Actor, *, hold_id: str, clear: bool, reason: str) -> HoldView:
-    """Record that counsel clears or refuses the text, replacing any earlier decision.
+def may_decide(session: Session, act: Actor) -> bool:
+    """Return True for counsel and, while the association has no active counsel, for staff who moderate."""
+    return act.may(Permission.wording_clear) or (
+        act.may(Permission.comment_moderate) and not members.list_active_seats(session, None, Role.counsel)
+    )
 
-    Raises `NotFound`, or `ValidationError` if the reason is missing or too long.
+
+def decide_hold(session: Session, act: Actor, *, hold_id: str, clear: bool, reason: str) -> HoldView:
+    """Clear or refuse the text, replacing any earlier decision. The log notes one made without counsel.
+
+    Raises `Forbidden` unless the actor `may_decide`, `NotFound`, or `ValidationError` if the reason is
+    missing or too long.
     """
-    require_permission(act, Permission.wording_clear)
+    require_permission(act, Permission.comment_moderate)
+    if not may_decide(session, act):
+        raise Forbidden
     row = db.lock_row(session, WordingHold, hold_id)
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
@@ -229,7 +239,9 @@ def decide_hold(session: Session, act: Actor, *, hold_id: str, clear: bool, reas
     row.decision = WordingDecision.cleared if clear else WordingDecision.refused
     row.decided_at, row.decided_by, row.decided_by_name = act.at, act.person_id, act.person_name
     row.reason = reason
-    payload = {"kind": row.kind, "thing": row.thing_id, "text": row.digest}
+    payload: dict[str, str | bool] = {"kind": row.kind, "thing": row.thing_id, "text": row.digest}
+    if not act.may(Permission.wording_clear):
+        payload["without_counsel"] = True
     log.append(session, act, f"drafting:wording:{row.decision.value}", row.id, payload)
     return _to_hold_view(row)
 

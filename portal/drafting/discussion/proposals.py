@@ -297,7 +297,7 @@ def _lock_open_proposal(
     service.require_not_abandoned(letter)
     transition(PROPOSAL_TRANSITIONS, row.state, ProposalState.accepted, msg("The proposal"))
     if not allow_held and row.id in load_uncleared_holds(session, [row.id]):
-        raise Conflict(msg("Counsel must clear this wording for use before you can accept it."))
+        raise Conflict(msg("This wording must be cleared for use before you can accept it."))
     return row, letter
 
 

@@ -313,10 +313,10 @@ def _describe_hold(text: str, language: str, inputs: ReadinessInput) -> LazyMess
     if not findings or text in inputs.cleared:
         return None
     if text in inputs.refused:
-        return msg("Counsel rejected this wording: %(reason)s", reason=inputs.refused[text])
+        return msg("This wording was rejected: %(reason)s", reason=inputs.refused[text])
     meaning = CONCERN_LABELS[findings[0].concerns[0]]
     if text in inputs.asked:
-        return msg("This wording could be read as %(meaning)s. Counsel must review it.", meaning=meaning)
+        return msg("This wording could be read as %(meaning)s. It is awaiting review.", meaning=meaning)
     return msg("This wording could be read as %(meaning)s. Consider checking with counsel.", meaning=meaning)
 
 

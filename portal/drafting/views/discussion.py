@@ -41,7 +41,7 @@ DiscussionItem = ThreadView | ProposalView
 _STATE_FILTERS: Final[dict[str, tuple[LazyMessage, Callable[[DiscussionItem], bool]]]] = {
     "open": (msg("Open"), lambda item: item.is_open),
     "share": (msg("Awaiting moderation"), lambda item: item.is_waiting),
-    "counsel": (msg("Awaiting review by counsel"), lambda item: item.is_held),
+    "counsel": (msg("Awaiting competition law review"), lambda item: item.is_held),
     "done": (msg("Closed"), lambda item: not item.is_open),
 }
 

@@ -179,7 +179,7 @@ def _confirm_submission(
     revision_id: str, section_id: str, block_id: str, *, is_held: bool
 ) -> ResponseReturnValue:
     message = (
-        msg("Submitted. Other members cannot see your text until the association’s counsel has reviewed it.")
+        msg("Submitted. Other members cannot see your text until the association has reviewed it.")
         if is_held
         else msg("Submitted. You can follow any updates on this page.")
     )

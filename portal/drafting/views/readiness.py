@@ -12,7 +12,7 @@ from wtforms.validators import DataRequired, Length
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import FieldError, Forbidden, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.drafting import service
@@ -68,7 +68,9 @@ def ask_counsel(letter_id: str) -> ResponseReturnValue:
     """Submit the draft's flagged passages to counsel."""
     pending = db.run(readiness_service.screen_working_copy, current_actor(), letter_id=letter_id)
     message = msg_plural(
-        "%(n)s item is awaiting review by counsel.", "%(n)s items are awaiting review by counsel.", pending
+        "%(n)s item is awaiting competition law review.",
+        "%(n)s items are awaiting competition law review.",
+        pending,
     )
     return flash_and_redirect(message, "drafting.readiness", letter_id=letter_id)
 
@@ -80,14 +82,20 @@ def wording(campaign_id: str) -> ResponseReturnValue:
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     holds = db.read(antitrust_holds.list_holds, act, campaign_id=campaign_id)
     return render_template(
-        "drafting/wording.html", campaign=campaign, holds=holds, kind_labels=HOLD_KIND_LABELS
+        "drafting/wording.html",
+        campaign=campaign,
+        holds=holds,
+        kind_labels=HOLD_KIND_LABELS,
+        may_decide=db.read(antitrust_holds.may_decide, act),
     )
 
 
-@route(bp, "/wording/<hold_id>", Permission.wording_clear, methods=("GET", "POST"))
+@route(bp, "/wording/<hold_id>", Permission.comment_moderate, methods=("GET", "POST"))
 def decide_wording(hold_id: str) -> ResponseReturnValue:
-    """Show a held text with its flagged phrases highlighted, and let counsel clear or refuse it."""
+    """Show a held text with its flagged phrases highlighted, and clear or refuse it."""
     act = current_actor()
+    if not db.read(antitrust_holds.may_decide, act):
+        raise Forbidden
     hold = db.read(antitrust_holds.get_hold, act, hold_id=hold_id)
     form = HoldDecisionForm()
     if form.validate_on_submit():

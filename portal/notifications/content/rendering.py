@@ -97,8 +97,15 @@ class _TemplateHelpers:
     def button(self, label: str, path: str) -> str:
         return self._add(Button(label, self.base_url + path, self.colon))
 
-    def letter_button(self, values: Mapping[str, Any], label: str, path: str) -> str:
-        """Add a button to the letter. A reader without an account (``by_link``) cannot open *path*."""
+    def letter_button(
+        self, values: Mapping[str, Any], label: str, path: str, *, is_passage: bool = False
+    ) -> str:
+        """Add a button to the letter. A reader without an account (``by_link``) cannot open *path*.
+
+        If *path* is a passage's page (*is_passage*), the personal link continues to it after the code.
+        """
+        if is_passage and PERSONAL_LINK_KEY in values:
+            return self.button(label, f"{values[PERSONAL_LINK_KEY]}?passage={path}")
         if PERSONAL_LINK_KEY in values or not values.get("by_link"):
             return self.button(label, values.get(PERSONAL_LINK_KEY, path))
         hint = msg("To open the letter, use the personal link in your signature request email.")

@@ -372,6 +372,7 @@ def _notify_of_amendment(
         context = {
             "reason": "" if member_id in supporter_answers else correction.reason,
             "changes": changes,
+            "is_marked": bool(changes),
             "until": format_evidence_time(amendment.object_until),
             "approves": approves,
             "waits": validity is AnswerValidity.waits,
@@ -392,9 +393,14 @@ def _quote_changes(correction: CorrectionView) -> list[tuple[str, str]]:
     """Return the old and new words of each changed passage, as plain text with a little context."""
     quotes = []
     for row in (row for rows in correction.lines.values() for row in rows):
-        pieces = [_shorten(piece) for piece in row.pieces]
+        pieces = [_mark(_shorten(piece)) for piece in row.pieces]
         quotes.append((redline.rebuild_old_text(pieces), redline.rebuild_new_text(pieces)))
     return [(before, after) for before, after in quotes if before != after]
+
+
+def _mark(piece: redline.DiffPiece) -> redline.DiffPiece:
+    """Bracket a changed piece, which works in plain-text email too."""
+    return piece if piece.change is redline.DiffKind.same else replace(piece, text=f"[{piece.text}]")
 
 
 def _shorten(piece: redline.DiffPiece) -> redline.DiffPiece:

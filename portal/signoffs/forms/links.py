@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from enum import StrEnum
 from typing import Final
 
@@ -90,12 +91,20 @@ class ColleagueForm(Form):
 
 _EXCERPT_LENGTH: Final = 60
 _TASKS: Final = frozenset({LinkTask.comment, LinkTask.works, LinkTask.matches, LinkTask.delegate})
+_PASSAGE_PATH: Final = re.compile(r"/revisions/\w+/passages/[\w-]+/[\w-]+(\?propose=[\w-]+)?", re.ASCII)
+
+
+def clean_passage_path(path: str | None) -> str:
+    """Return *path* if it is that of a passage's page, and therefore safe to redirect to, or else ""."""
+    return path if path and _PASSAGE_PATH.fullmatch(path) else ""
 
 
 class DraftForm(CodeForm):
     """A comment, or only the task to continue with. ``part`` is ``SECTION_ID.BLOCK_ID``."""
 
     task = HiddenField(filters=[lambda task: task if task in _TASKS else LinkTask.view])
+    passage = HiddenField(filters=[clean_passage_path])
+    """The path of the passage to open after the code."""
     draft = HiddenField()
     language = HiddenField()
     part = SelectField(_l("Relevant part of the letter"), validate_choice=False, default="")

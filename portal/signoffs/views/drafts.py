@@ -5,11 +5,13 @@ A personal link shows it without a code, and carries a first comment through the
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from flask import flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import FieldError, PortalError
+from portal.core.errors import Conflict, FieldError, PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -18,7 +20,7 @@ from portal.drafting.service import load_letter
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.participation import DraftPage
 from portal.signoffs.forms.answers import SignoffForm
-from portal.signoffs.forms.links import DraftForm, LinkTask
+from portal.signoffs.forms.links import DraftForm, LinkTask, clean_passage_path
 from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.requests.stage import Stage
@@ -74,16 +76,20 @@ def _list_other_letters(letter_id: str) -> list[tuple[Stage, bool, bool]]:
 
 
 def is_draft_link(opened: LinkView) -> bool:
-    """Return True if these pages serve the link. They also take a comment if a vote has just opened."""
-    return (
-        opened.round is None or opened.for_works or ("comment" in request.form and not opened.for_supporter)
-    )
+    """Return True if these pages serve the link. They take a comment or open a passage at any stage."""
+    is_discussion = "comment" in request.form or bool(clean_passage_path(request.values.get("passage")))
+    return opened.round is None or opened.for_works or (is_discussion and not opened.for_supporter)
 
 
 def respond_to_link(opened: LinkView, token: str, *, with_code: bool) -> ResponseReturnValue:
     """Show the page without a code, email a code, or (*with_code*) check it and do what was asked."""
     form, action = DraftForm(), request.form.get("do")
     is_holder = link_auth.is_holder(opened)
+    passage = "" if opened.for_works else clean_passage_path(request.args.get("passage"))
+    if passage and request.method == "GET":
+        if is_holder or link_auth.has_own_seat(opened):
+            return _redirect_to_passage(passage)
+        return render_template("signoffs/open_passage.html", link=opened, token=token, passage=passage)
     if request.method == "GET" and (is_holder or link_auth.has_own_seat(opened)):
         return redirect(url_for("signoffs.letter", letter_id=opened.letter_id), 303)
     if "decision" in request.form:
@@ -99,6 +105,10 @@ def respond_to_link(opened: LinkView, token: str, *, with_code: bool) -> Respons
     return _continue(opened.letter_id, form)
 
 
+def _redirect_to_passage(path: str) -> ResponseReturnValue:
+    return redirect(path if "?propose=" in path else f"{path}#discussion", 303)
+
+
 def _continue(letter_id: str, form: DraftForm) -> ResponseReturnValue:
     """Do what the holder of the request asked for."""
     act, task = current_actor(), LinkTask(form.task.data)
@@ -109,6 +119,10 @@ def _continue(letter_id: str, form: DraftForm) -> ResponseReturnValue:
     try:
         if is_signer and form.has_comment:
             return _add_comment(form)
+        if is_signer and form.passage.data:
+            with suppress(Conflict):  # A reply can still be read after signing has closed.
+                db.run(participation.join_letter, act, letter_id=letter_id)
+            return _redirect_to_passage(form.passage.data)
         if is_signer and task is LinkTask.comment:
             db.run(participation.join_letter, act, letter_id=letter_id)
             return redirect(url_for("drafting.revision", revision_id=stage.revision_id), 303)

@@ -10,6 +10,7 @@ from portal.core.permissions import Role
 from portal.drafting.antitrust import holds
 from portal.drafting.antitrust.screening import AntitrustConcern
 from portal.drafting.models import WordingHold
+from portal.members.models import Seat
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, build_scenario
 
@@ -102,3 +103,18 @@ def test_hold_decision_requires_counsel_role_and_reason(scenario):
     with pytest.raises(Forbidden):
         db.read(holds.list_pending_holds, make_actor(Role.signatory, at=AT), campaign_id=scenario.campaign_id)
     assert not is_cleared()
+
+
+def test_staff_decide_only_while_there_is_no_counsel_and_the_log_says_so(scenario):
+    hold = hold_if_flagged(scenario)
+    decide(scenario, hold, clear=False)
+    scenario.staff = make_actor(Role.case_manager, person_id=scenario.staff.person_id, at=AT)
+    with pytest.raises(Forbidden):
+        decide(scenario, hold)
+    demotion = sa.update(Seat).where(Seat.member_id.is_(None)).values(roles=["case_manager"])
+    db.run(lambda session, _act: session.execute(demotion), scenario.staff)
+    assert not db.read(holds.may_decide, make_actor(Role.officer, at=AT))
+    assert decide(scenario, hold).is_clear
+    entries = {entry.kind: entry for entry in db.read(log.list_log_entries, make_actor(Role.auditor, at=AT))}
+    assert entries["drafting:wording:cleared"].content["payload"]["without_counsel"] is True
+    assert "without_counsel" not in entries["drafting:wording:refused"].content["payload"]

@@ -63,8 +63,8 @@ def test_text_sent_to_counsel_blocks_publishing_until_cleared(app: Flask, scenar
     html = ask_counsel(staff, scenario)
     with pytest.raises(Conflict, match="for competition law concerns before members can see it"):
         scenario.publish()
-    assert "1 item is awaiting review by counsel." in html
-    assert "Counsel must review it" in html
+    assert "1 item is awaiting competition law review." in html
+    assert "It is awaiting review" in html
     assert "Request legal review" not in html, "review was already requested"
     (hold,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
     holds_html = staff.get(f"/campaigns/{scenario.campaign_id}/wording").text
