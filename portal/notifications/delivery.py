@@ -125,6 +125,7 @@ def create_mailer(settings: Settings, reader: Callable[[str], RecipientPreferenc
         rate=settings.mail_rate,
         inbox=settings.outbox_dir,
         daily_limit=settings.mail_daily_limit,
+        is_rehearsal=settings.demo or settings.rehearsal,
     )
     return replace(instance, reader=reader) if reader else instance
 

@@ -139,6 +139,8 @@ class Mailer:
     """Whether all messages stay queued, because an installation in real use has no mail server yet."""
     has_expired: Callable[[FailedEmail, datetime], bool] | None = None
     """Returns whether a delayed message's link, or what it asks for, is no longer valid at a given time."""
+    is_rehearsal: bool = False
+    """Whether this is a demo or a rehearsal, whose test inbox is never sent on to real addresses."""
 
     @property
     def sender_name(self) -> str:

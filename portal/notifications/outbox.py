@@ -6,7 +6,7 @@ No message is sent for an uncommitted change, and none is lost for a committed o
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -22,6 +22,7 @@ from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.jobs.queue import Backlog
 from portal.notifications import mailer
+from portal.notifications.email_states import get_email_state
 from portal.notifications.models import MESSAGE_TRANSITIONS, NORMAL, URGENT, Message, MessageState
 
 WITHDRAWN = "withdrawn before it was sent"
@@ -67,6 +68,8 @@ URGENT_TEMPLATES: Final = frozenset({*SECRET_LIFETIMES, "identity/no_password", 
 """Templates that a user is waiting for, which are sent ahead of all others."""
 ATTACHMENTS_KEY: Final = "_attachments"
 """The key under which a message's context stores its attachments."""
+REHEARSAL_KEY: Final = "_rehearsal"
+"""Set in the context of a message with a secret that was queued in a demo or a rehearsal."""
 
 
 @dataclass(frozen=True)
@@ -136,6 +139,8 @@ def build_message(
         raise ValueError(f"{template} is given a secret and is not in SECRET_LINK_TEMPLATES")
     if attachments:
         context = {**context, ATTACHMENTS_KEY: [asdict(attachment) for attachment in attachments]}
+    if secret and mailer.get_mailer().is_rehearsal:
+        context = {**context, REHEARSAL_KEY: True}
     return {
         "id": new_id(),
         "key": key,
@@ -156,16 +161,27 @@ def build_message(
 def cancel_message(session: Session, _act: Actor, *, key: str, reason: str = WITHDRAWN) -> bool:
     """Cancel a queued message whose link is no longer valid. Return False if it is not queued.
 
-    If the worker is sending it at that moment, it is still delivered, with a dead link.
+    If the worker is sending it at that moment, it is still delivered, with a dead link. If it has already
+    failed, staff are no longer warned about it.
     """
     query = sa.select(Message).where(Message.key == key).with_for_update()
     message = session.scalars(query.execution_options(populate_existing=True)).first()
+    if message is not None and message.state is MessageState.failed:
+        message.handled_at = _act.at
     if message is None or message.state is not MessageState.queued:
         return False
     message.state = transition(MESSAGE_TRANSITIONS, message.state, MessageState.failed, msg("The email"))
     message.secret, message.last_error = None, reason
     session.flush()
     return True
+
+
+def dismiss_failures(session: Session, act: Actor, *, recipient_id: str) -> None:
+    """Stop warning staff about the failed emails whose key contains the id of a replaced recipient."""
+    failed = sa.update(Message).where(
+        Message.state == MessageState.failed, Message.key.contains(recipient_id)
+    )
+    session.execute(failed.values(handled_at=act.at))
 
 
 def cancel_messages(
@@ -390,6 +406,12 @@ class MessageStatus:
     sent_at: datetime | None = None
     accepted_as: str | None = None
     """The Message-ID under which a mail server accepted it. None if it was written to the test inbox."""
+    id: str = field(default="", compare=False)
+
+    @property
+    def outcome(self) -> str:
+        """The state, but ``test_inbox`` instead of ``sent`` if no mail server was given the message."""
+        return get_email_state(self.id, self.state)
 
 
 def select_message_state(key: sa.SQLColumnExpression[str | None]) -> sa.ScalarSelect[MessageState]:
@@ -403,10 +425,12 @@ def get_message_statuses(session: Session, *, keys: Iterable[str]) -> Mapping[st
     statuses: dict[str, MessageStatus] = {}
     for start in range(0, len(key_list), 500):  # Query in chunks to limit the number of SQL parameters.
         query = sa.select(
-            Message.key, Message.state, Message.last_error, Message.sent_at, Message.accepted_as
+            Message.key, Message.state, Message.last_error, Message.sent_at, Message.accepted_as, Message.id
         )
         for row in session.execute(query.where(Message.key.in_(key_list[start : start + 500]))):
-            statuses[row.key] = MessageStatus(row.state.value, row.last_error, row.sent_at, row.accepted_as)
+            statuses[row.key] = MessageStatus(
+                row.state.value, row.last_error, row.sent_at, row.accepted_as, row.id
+            )
     return statuses
 
 

@@ -125,7 +125,7 @@ def test_resend_skips_revoked_answered_or_reminded_signature_request(vote, reaso
         vote.sign(0, at=datetime.now(UTC))
     else:
         manage(vote, requests.revoke_request if reason == "revoked" else requests.remind_request)
-    assert resend_all() == (0, 1)
+    assert resend_all() == (0, 0 if reason == "revoked" else 1)
 
 
 @pytest.mark.parametrize("was_delivered", [True, False])
@@ -147,7 +147,7 @@ def test_resend_skips_obsolete_invitation(site, reason):
     else:
         use_case = invitations.revoke_invitation if reason == "revoked" else invitations.resend_invitation
         db.run(use_case, site.scenario.staff, invitation_id=invitation.id)
-    assert resend_all() == (0, 1)
+    assert resend_all() == (0, 1 if reason == "left" else 0)
 
 
 def test_only_administrator_resends_failed_staff_invitation(site):

@@ -59,7 +59,7 @@ def build_invitation_view(
         row.expires_at,
         row.reason,
         has_account=to_holder and find_account(session, row.email) is not None,
-        message_state=outcome.state if outcome else None,
+        message_state=outcome.outcome if outcome else None,
         message_error=outcome.error if outcome else None,
         remind=row.remind,
         reminders=row.reminders,

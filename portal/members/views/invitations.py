@@ -28,6 +28,7 @@ from portal.members.views.base import bp, get_default_mail_language, get_seats_e
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import collect_form_errors
+from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect
 
 
@@ -76,7 +77,9 @@ def invite_named(invitation_id: str) -> ResponseReturnValue:
         view = db.run(members.invite_referred_colleague, form.verify_step_up(), invitation_id=invitation_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
         return _render_invitation(history, form, collect_form_errors(form, error)), error.status
-    return redirect_to_seats(msg("Invitation sent to %(email)s.", email=view.email), view.member_id)
+    return redirect_to_seats(
+        describe_sending(msg("Invitation sent to %(email)s.", email=view.email)), view.member_id
+    )
 
 
 @route(bp, "/invitations/<invitation_id>/aside", Permission.invitation_follow, methods=["POST"])
@@ -112,9 +115,11 @@ def address(invitation_id: str) -> ResponseReturnValue:
                 email=form.email.data,
                 name=form.name.data or "",
             )
-            message = msg(
-                "New invitation sent to %(email)s. The previous link no longer works.",
-                email=view.email,
+            message = describe_sending(
+                msg(
+                    "New invitation sent to %(email)s. The previous link no longer works.",
+                    email=view.email,
+                )
             )
             return flash_and_redirect(message, "members.sent", invitation_id=view.id)
     page = render_template("members/address.html", form=form, invitation=invitation, problems=form.problems)
@@ -189,5 +194,5 @@ def _send_many(
         shown=shown,
         only_right=only_valid,
     )
-    message = msg_plural("%(n)s invitation sent.", "%(n)s invitations sent.", len(sent))
+    message = describe_sending(msg_plural("%(n)s invitation sent.", "%(n)s invitations sent.", len(sent)))
     return flash_and_redirect(message, "members.index")

@@ -30,6 +30,7 @@ from portal.members.views.base import (
 )
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.mail_notices import describe_sending
 from portal.web.parameters import validate_local_path
 
 # --- Invitations ---
@@ -82,7 +83,9 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
                 title=form.title,
                 authority=form.authority.data or "",
             )
-            return redirect_to_seats(msg("Invitation sent to %(email)s.", email=invitation.email), member_id)
+            return redirect_to_seats(
+                describe_sending(msg("Invitation sent to %(email)s.", email=invitation.email)), member_id
+            )
     page = render_template(
         "members/invite.html", form=form, member=member, problems=form.problems, known=candidates
     )
@@ -93,8 +96,8 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
 def resend(invitation_id: str) -> ResponseReturnValue:
     """Resend an invitation with a new link."""
     invitation = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
-    message = msg(
-        "New invitation sent to %(email)s. The previous link no longer works.", email=invitation.email
+    message = describe_sending(
+        msg("New invitation sent to %(email)s. The previous link no longer works.", email=invitation.email)
     )
     return redirect_to_seats(message, invitation.member_id)
 
@@ -176,10 +179,12 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
                 email=form.email.data,
                 name=form.name.data,
             )
-            message = msg(
-                "Invitation sent to %(email)s. The outgoing user will be removed when the invitation is "
-                "accepted.",
-                email=invitation.email,
+            message = describe_sending(
+                msg(
+                    "Invitation sent to %(email)s. The outgoing user will be removed when the invitation is "
+                    "accepted.",
+                    email=invitation.email,
+                )
             )
             return redirect_to_seats(message, view.member_id)
     page = render_template(

@@ -18,6 +18,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, Forbidden
 from portal.core.permissions import Permission
 from portal.notifications import outbox
+from portal.notifications.email_states import TEST_INBOX, get_email_state
 from portal.notifications.models import Message, MessageState
 
 MAX_AGE: Final = timedelta(days=30)
@@ -110,6 +111,27 @@ def resend_batch(
         session.flush()
         log.append(session, act, "notifications:message:resent", "failed", dict(counts))
     return counts
+
+
+def reissue_test_inbox(session: Session, act: Actor, *, policy: ResendPolicy) -> None:
+    """Replace the invitations and requests that reached only the test inbox and still await an answer.
+
+    Call it once there is a mail server. Expired invitations and emails from a rehearsal are skipped.
+    """
+    require_permission(act, Permission.messages_repeat)
+    db.acquire_advisory_lock(session, "resend failed emails")
+    query = sa.select(Message).where(
+        Message.template.in_(outbox.SECRET_LINK_TEMPLATES),
+        Message.accepted_as.is_(None),
+        Message.created_at >= get_cutoff(act.at),
+    )
+    for row in session.scalars(query.order_by(Message.id)).all():
+        expiry = row.context.get("expires_at")
+        is_stale = outbox.REHEARSAL_KEY in row.context or (
+            expiry and datetime.fromisoformat(expiry) <= act.at
+        )
+        if not is_stale and get_email_state(row.id, row.state) == TEST_INBOX:
+            policy.reissue(session, act, FailedEmail(row.key, row.template, row.context))
 
 
 def _resend(session: Session, act: Actor, row: Message, policy: ResendPolicy) -> bool:

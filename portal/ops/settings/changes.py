@@ -14,6 +14,7 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.rate_limits import count_attempt, get_rate_limits
+from portal.notifications.failures.resend import ResendPolicy, reissue_test_inbox
 from portal.notifications.queue_status import resume_queue
 from portal.ops.settings import store
 from portal.ops.settings.seals import CheckedSeal
@@ -55,11 +56,13 @@ def save_server(
     section: Section,
     values: Values,
     secret_fields: Mapping[str, str],
+    resend_policy: ResendPolicy | None = None,
 ) -> None:
     """Store the mail or time-stamp *values*, by variable name. Saving mail settings resumes a paused queue.
 
     An empty secret keeps the stored one, but only for the same server and account, so that it cannot be sent
     elsewhere. *secret_fields* maps the name of each secret to the form field that errors refer to.
+    With *resend_policy*, a mail server is also given the open invitations and requests of the test inbox.
     """
     require_editable(act, settings, section)
     old_values = _load_values(session, settings, section)
@@ -81,6 +84,8 @@ def save_server(
         invalid = msg("These settings are not valid: %(reason)s", reason=str(error))
         raise ValidationError([FieldError("", invalid)]) from None
     store.write_section(session, section, merged, settings.secrets)
+    if section is Section.mail and resend_policy is not None:
+        reissue_test_inbox(session, act, policy=resend_policy)
     _record_change(session, act, section, "saved")
 
 

@@ -24,6 +24,7 @@ from portal.ops.settings.service import is_overridden
 from portal.ops.settings.store import Section
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
+from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
@@ -171,6 +172,7 @@ def _save_server(form: ServerForm) -> LazyMessage:
         settings=current_installation().settings,
         section=form.section,
         values=form.to_values(),
+        resend_policy=get_hooks().resend_policy,
         secret_fields=form.secret_fields,
     )
     return msg("Settings saved.")

@@ -65,7 +65,7 @@ def reissue_request_email(session: Session, act: Actor, email: FailedEmail) -> b
         return False
     if not awaits_answer(session, act, row, stage):
         return False
-    is_delivered = any(status.state == "sent" for status in statuses.values())
+    is_delivered = any(status.outcome == "sent" for status in statuses.values())
     purpose = links.Purpose.remind if is_delivered and stage.round else links.Purpose.ask
     dispatch.email_requests(session, act, [row], stage, purpose)
     log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})

@@ -307,7 +307,8 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
 
 
 def cancel_unsent_links(session: Session, act: Actor, request_id: str) -> None:
-    """Cancel the request's emails that are still queued."""
+    """Cancel the request's emails that are still queued, and stop warning about those that failed."""
+    outbox.dismiss_failures(session, act, recipient_id=request_id)
     for link_id in session.scalars(
         sa.select(SignatureLink.id).where(SignatureLink.request_id == request_id)
     ).all():

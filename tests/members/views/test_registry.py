@@ -172,7 +172,7 @@ def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, an
     )
     (token,) = read_invitation_tokens(tmp_path / "outbox")
     page = staff.get(f"/members/{member.id}")
-    assert "Email sent" in page
+    assert "In test inbox" in page
     assert token not in page
     path = f"/invitation/{token}"
     assert "水城音楽出版株式会社" in anonymous.get(path)
