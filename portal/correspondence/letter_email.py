@@ -124,7 +124,8 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
     return EmailDraft(
         issue=issue,
         language=language,
-        to=campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email") or "",
+        to=campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email")
+        or _get_last_addresses(session, issue),
         subject=subject.render(language),
         note=_build_cover_note(record, addenda, language),
         enclosures=tuple(map(_build_enclosure, (issue, *supplements))),
@@ -132,6 +133,19 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
         is_rehearsal=record["rehearsal"] or settings.rehearsal,
         has_mail_server=settings.mail != "inbox",
     )
+
+
+def _get_last_addresses(session: Session, issue: IssueView) -> str:
+    """Return the To addresses of the last email with this letter or the one that it supplements."""
+    issue_ids = [
+        other.id
+        for other in letters.list_campaign_issues(session, issue.campaign_id)
+        if other.reference in {issue.reference, issue.supplements}
+    ]
+    query = sa.select(Delivery).where(Delivery.issue_id.in_(issue_ids), Delivery.message_key.is_not(None))
+    rows = session.scalars(query.where(Delivery.state != DeliveryState.failed).order_by(Delivery.id)).all()
+    last = (row.to_text for row in rows if row.prepared_at == rows[-1].prepared_at and not row.is_copy)
+    return ", ".join(dict.fromkeys(last))
 
 
 def _require_in_force(session: Session, act: Actor, issue: IssueView) -> LetterAddenda:

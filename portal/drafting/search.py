@@ -72,8 +72,8 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
             json.loads(text) if text else brief["title"],
             revision or 0,
             abandoned_at is not None,
-            created_at,
+            created,
             bool(supplements),
         )
-        for letter_id, campaign_id, number, abandoned_at, brief, revision, text, created_at, supplements in rows
+        for letter_id, campaign_id, number, abandoned_at, brief, revision, text, created, supplements in rows
     )

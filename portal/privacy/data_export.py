@@ -29,7 +29,7 @@ _SECTIONS_BY_ADDRESS: Final = {
         "email",
         ("email", "name", "title", "roles", "state", "created_at", "answered_at", "reason"),
     ),
-    "planned_signatures": ("planned_signer", "email", ("company", "name", "email")),
+    "planned_signatures": ("planned_signer", "email", ("company", "name", "email", "title")),
     "signature_requests": (
         "signature_request",
         "email",

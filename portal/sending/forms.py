@@ -151,9 +151,13 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
 
     def carry_terms(self, terms: Terms, now: datetime) -> None:
         """Start from the letter's earlier terms, except in the fields that were submitted."""
+        deadline = self.deadline.data
         self.prefill_from(terms.rule, terms.vote, now)
         presets = (name for name, condition in RULE_PRESETS.items() if condition == self.earlier_condition)
         self._fill(threshold=next(presets, CUSTOM_THRESHOLD), message=terms.message)
+        if not terms.is_for_signing:
+            self._fill(deadline=deadline, message="")
+            self.dropped_deadline = None
 
     def encode_terms(self) -> str:
         """Return the terms and options as a browser would submit them, for the ``shown`` field."""

@@ -219,6 +219,7 @@ def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(offic
     expected = {f"{issue.reference}.pdf": office.edition(issue) for issue in (office.letter, supplement)}
     assert attachments(office.received()[0]) == expected
     assert office.correspondence(issue_id=supplement.id).is_delivered
+    assert office.open_form(f"/issues/{supplement.id}/send")["to"] == TO
 
     office.send(CC)
     office.send("third@firm.example", issue_id=supplement.id)

@@ -1,0 +1,192 @@
+"""What a later letter takes from earlier ones, and how drafts are titled, resumed and discarded."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.service import create_imported_letter
+from portal.sending import service as sending
+from portal.sending.copies import copy_with_settings
+from portal.sending.privacy import erase_planned_signer
+from portal.sending.signer_table import SignerTable
+from portal.sending.signers import read_signer_table
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.history import get_current_signers
+from portal.signoffs.requests.privacy import erase_signer
+from tests.drafting.letters import FINISHED
+from tests.sending.conftest import LETTER
+from tests.sending.test_link_stages import JANE, YAMADA, Visitor
+from tests.sending.test_pages import press
+from tests.sending.test_parts_page import NEW, Secretary
+from tests.signoffs.views.test_voting import Site
+
+BOB = "bob@acme.example"
+TITLED = read_signer_table(f"Company,Name,Job title,Email\nAcme,Jane Smith,Head of Rights,{JANE}").signers
+
+
+@pytest.fixture
+def site(app, office):
+    return Site(app, office)
+
+
+def copy(office):
+    values = {"addressee": {"names": {}}, "collects_works": False}
+    return replace(
+        office, letter=db.run(copy_with_settings, office.staff, letter_id=office.letter.id, **values)
+    )
+
+
+def list_emails(office):
+    return {
+        signer.email for signer in db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
+    }
+
+
+def appoint(office, name, email, member_id=None):
+    scope = {"letter_id": office.letter.id, "member_id": member_id or office.members["Acme, Inc."]}
+    return db.run(requests.request_signature, office.staff, name=name, email=email, **scope)
+
+
+def get_campaign(office):
+    return db.fetch(campaigns.load_campaign, office.letter.campaign_id)
+
+
+def update_campaign(office, **changes):
+    view = get_campaign(office)
+    values = {name: getattr(view, name) for name in ("title", "addressee", "summary", "order_rule")}
+    db.run(campaigns.update_campaign, office.staff, campaign_id=view.id, **values | changes)
+
+
+def test_copy_is_sent_in_three_submissions_with_settings_but_no_deadline_or_message(site, office):
+    update_campaign(office, collects_works=True, letter_options=campaigns.LetterOptions(numbered=True))
+    first = office.send(rule="unanimity", message="By Friday.", visibility=signoffs.Visibility.counts)
+    appoint(office, "Bob Ray", BOB)
+    editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
+    page = site.get(office.staff, site.post(office.staff, editor, **{"continue": "yes"}).location)
+    assert "previous deadline" not in page
+    round_id = press(site, page, 303, send="1").split("/")[-1]
+    second = db.read(signoffs.get_round, office.staff, round_id=round_id)
+    assert (second.rule, second.visibility) == (first.rule, first.visibility)
+    assert second.deadline > first.deadline
+    campaign = db.fetch(campaigns.load_campaign, second.campaign_id)
+    assert (campaign.collects_works, campaign.letter_options.numbered) == (True, True)
+    sent = db.read(requests.list_requests, office.staff, round_id=round_id).values()
+    assert {(request.email, request.message) for request in sent} == {(BOB, ""), (YAMADA, "")}
+
+
+@pytest.mark.parametrize("change", ["left_at = created_at", "is_supporter = true"])
+def test_copy_lists_only_members(office, change):
+    office.send()
+    statement = sa.text(f"UPDATE member SET {change} WHERE contact_email = '{YAMADA}'")
+    db.run(lambda session, _act: session.execute(statement), office.staff)
+    assert list_emails(copy(office)) == {JANE}
+
+
+def test_replaced_signer_does_not_return_through_an_older_case(office_on_each_database):
+    office = office_on_each_database
+    office.send(TITLED)
+    second = copy(office)
+    second.send()
+    appoint(second, "Bob Ray", BOB)
+    appoint(office, "Jane Smith", JANE)  # Only renews her link to the first letter.
+    assert list_emails(copy(office)) == {BOB}
+    db.run(erase_signer, office.staff, emails=[BOB], name="Erased", instead="x@erased.invalid")
+    assert list_emails(copy(office)) == {"legal@acme.example"}
+
+
+def test_imported_title_is_shown_in_members_and_does_not_pass_to_successor(site, office):
+    office.send(TITLED)
+    acme = office.members["Acme, Inc."]
+    for path in ("/members?signatory=yes", f"/members/{acme}"):
+        assert "Head of Rights" in site.get(office.staff, path)
+    assert appoint(office, "Bob Ray", JANE).title == ""
+    assert db.fetch(get_current_signers, None)[acme].title == ""
+    table = SignerTable()
+    table.add(TITLED)
+    table.edit({"name-0": "Bob Ray", "title-0": "Head of Rights"})
+    assert table.signers[0].title == ""
+
+
+def test_planned_title_is_stored_and_erased(office):
+    db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=TITLED)
+    assert (
+        db.read(sending.list_signers, office.staff, letter_id=office.letter.id)[0].title == "Head of Rights"
+    )
+    db.run(lambda session, _act: erase_planned_signer(session, [JANE]), office.staff)
+    assert office.column("SELECT title FROM planned_signer") == [""]
+
+
+@pytest.mark.integration
+def test_earlier_title_is_offered_only_after_the_code(app, office):
+    office.send()
+    copy(office).send()
+    before = Visitor(app)
+    unsigned = before.text
+    before.press("Approve and sign", title="Head of Rights", naming="public").enter_code("")
+    copy(office).send()
+    visitor = Visitor(app)
+    assert visitor.text == unsigned
+    assert "Head of Rights" not in visitor.client.get(visitor.link).text
+    visitor.press("Approve and sign", naming="public").enter_code("")
+    assert visitor.page.xpath("//input[@name='title']/@value") == ["Head of Rights"]
+
+
+def test_replaced_signer_stays_the_contact_only_if_staff_entered_it(office_on_each_database):
+    office = office_on_each_database
+    lines = f"Acme, Jane Smith, legal@acme.example\nAozora, Taro Yamada, {YAMADA}"
+    office.send(lines, act=replace(office.staff, at=office.staff.at + timedelta(seconds=1)))
+    for member_id in db.fetch(get_current_signers, None):
+        appoint(office, "Bob Ray", BOB, member_id)
+    contacts = office.column("SELECT contact_email FROM member")
+    assert ("legal@acme.example" in contacts, YAMADA in contacts) == (True, False)
+
+
+def test_title_follows_subject_until_staff_set_one(office):
+    office.edit("Harbour fees", "Dock fees")
+    assert get_campaign(office).title == {"en": "Dock fees"}
+    office.send()
+    office.edit("Dock fees", "Quay fees")
+    assert get_campaign(office).title == {"en": "Dock fees"}
+    office.send(note="New subject.")
+    assert get_campaign(office).title == {"en": "Quay fees"}
+    update_campaign(office, title={"en": "Spring letter"})
+    office.edit("Quay fees", "Pier fees")
+    office.send(note="New subject.")
+    assert get_campaign(office).title == {"en": "Spring letter"}
+
+
+def test_campaign_created_before_its_letter_keeps_its_title(office):
+    earlier = replace(office.staff, at=office.staff.at - timedelta(seconds=1))
+    view = db.run(sending.create_campaign, earlier, addressee={"names": {}}, subject={"en": "Harbour fees"})
+    imported = import_text(LETTER, markdown=True)
+    office.letter = db.run(create_imported_letter, office.staff, campaign_id=view.id, imported=imported)
+    office.edit("Harbour fees", "Dock fees")
+    assert get_campaign(office).title == {"en": "Harbour fees"}
+
+
+def test_draft_discarded_from_status_cannot_be_copied(site, office):
+    assert "Harbour fees · Ministry · " in site.get(office.staff, NEW)
+    status, action = f"/campaigns/{office.letter.campaign_id}/status", f"/drafts/{office.letter.id}/abandon"
+    assert action in site.get(office.staff, status)
+    site.post(office.staff, action, page=status)
+    assert "Harbour fees" not in site.get(office.staff, NEW)
+
+
+def test_back_and_reload_lead_to_the_same_draft(site, office):
+    user = Secretary(site)
+    first = user.start(text=FINISHED, form_id="first", copy="").submit().response.location
+    assert user.client.get(f"{NEW}?form_id=first").location == first
+    assert "Continue with that draft" in user.start(text=FINISHED, form_id="first", copy="").page
+    assert user.submit().response.location == first
+    assert len(office.column("SELECT id FROM letter")) == 2
+
+
+def test_officer_above_a_name_with_typographic_apostrophe_is_not_a_company():
+    text = f"{LETTER}\n\nMary Oak\nChief Executive, Harbour Pilots’ Guild"
+    assert "Mary Oak" not in import_text(text).signatories
