@@ -159,6 +159,7 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
         joiner.chooses("Name us publicly")
         coalition.wishes.choose(joiner.name, "public")
         joiner.enters_password()
+        joiner.accepts_missing_works()
         joiner.clicks("Approve and sign")
         joiner.sees("This is your receipt.")
     countersign(coalition, vote, "Countersign and add")
@@ -174,6 +175,7 @@ def close_and_countersign(coalition: Coalition, vote: str) -> None:
 def countersign(coalition: Coalition, vote: str, label: str) -> None:
     coalition.officer.opens(vote)
     coalition.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
+    coalition.officer.accepts_missing_works()
     coalition.officer.clicks(label)
 
 

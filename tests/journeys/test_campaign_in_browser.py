@@ -407,6 +407,7 @@ def sign_letter_in_japanese(shota: Person) -> None:
     shota.sees("銀河ほたる動画株式会社", "Review and sign")
     shota.chooses("Name us to the recipients only")
     shota.enters_password()
+    shota.accepts_missing_works()
     shota.clicks("Approve and sign")
     shota.sees("Your answer has been recorded. This is your receipt.", "recipients only")
     shota.opens_email("【回答控え】")

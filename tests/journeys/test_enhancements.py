@@ -65,6 +65,7 @@ def test_status_updates_live_and_keeps_typed_input(
     member.opens(member.page.locator("main a", has_text="Review and sign").first.get_attribute("href") or "")
     member.chooses("Name us publicly")
     member.enters_password()
+    member.accepts_missing_works()
     member.clicks("Approve and sign")
     trigger_refresh(staff)
     expect(bar).to_have_attribute("value", str(before + 1))

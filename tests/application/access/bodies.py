@@ -481,6 +481,8 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.confirm_works": lambda world: {"shown": _vote_upload_id(world)},
     "signoffs.delegate": {"name": "Colleague", "email": "colleague@company.example"},
     "signoffs.request_works": {"name": "Colleague", "email": "colleague@company.example"},
+    "signoffs.provide_works": lambda _world: {"file": _file(_CSV, "works.csv")},
+    "signoffs.reuse_works": {"list": "unknown"},
     "signoffs.upload_works": lambda _world: {"file": _file(_CSV, "works.csv")},
     "signoffs.withdraw": lambda _world: {"key": new_id(), "shown": "undoes"},
     "works.answer_claim": {"whose": "joint", "share": "1/2"},

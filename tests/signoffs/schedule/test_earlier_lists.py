@@ -2,6 +2,7 @@
 
 import io
 from datetime import timedelta
+from functools import partial
 
 import pytest
 
@@ -18,7 +19,7 @@ from tests.identity.pages import small_app
 from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.signoffs.views.browsing import Page, open_link, sign
-from tests.signoffs.views.test_signing_page import get_answer, read_defaults, set_invited
+from tests.signoffs.views.test_signing_page import set_invited
 from tests.signoffs.views.test_voting import Site
 
 OTHER = "successor@company.example"
@@ -50,7 +51,7 @@ def start_next_case(site, email=EMAIL):
     for member_id in scenario.member_ids:
         db.run(campaigns.ensure_joined, scenario.staff, scenario.campaign_id, member_id)
     scenario.publish()
-    send_request(open_vote(scenario), email)
+    send_request(open_vote(scenario), email, use_case=partial(requests.request_signature, language="en"))
     set_invited(site)
 
 
