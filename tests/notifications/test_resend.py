@@ -166,7 +166,7 @@ def test_resend_skips_recipients_who_lost_access(vote):
     fail("signoffs/receipt")
     db.run(requests.revoke_request, vote.staff, round_id=vote.round.id, member_id=vote.member_ids[1])
     execute(sa.update(Seat).where(Seat.member_id == vote.member_ids[1]).values(ended_at=datetime.now(UTC)))
-    assert resend_all() == (0, 2)
+    assert resend_all() == (0, 1)  # Revoking the request has already dismissed its email.
 
 
 @pytest.mark.parametrize(

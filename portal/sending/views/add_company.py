@@ -25,6 +25,7 @@ from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
 from portal.web.forms import StepUpForm
+from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect, flash_problem
 
 
@@ -95,9 +96,9 @@ def add_signer(round_id: str) -> ResponseReturnValue:
 def _describe_result(match: Match) -> LazyMessage:
     values = {"company": LocalizedName("—", names=match.names), "name": match.signer.name}
     if match.member:
-        return msg(
-            "The member %(company)s was added. A signature request has been sent to %(name)s.", **values
+        return describe_sending(
+            msg("The member %(company)s was added. A signature request has been sent to %(name)s.", **values)
         )
-    return msg(
-        "%(company)s was added as a new member. A signature request has been sent to %(name)s.", **values
+    return describe_sending(
+        msg("%(company)s was added as a new member. A signature request has been sent to %(name)s.", **values)
     )

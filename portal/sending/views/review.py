@@ -44,6 +44,7 @@ from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
+from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect, make_download_response
 
 
@@ -244,7 +245,9 @@ def _submit(
         pause_at_deadline="pause_at_deadline" in request.form,
         **arguments,
     )
-    return flash_and_redirect(msg("Letter sent for signature."), "signoffs.show", round_id=round_.id)
+    return flash_and_redirect(
+        describe_sending(msg("Letter sent for signature.")), "signoffs.show", round_id=round_.id
+    )
 
 
 def _render_review(

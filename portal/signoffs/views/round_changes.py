@@ -23,6 +23,7 @@ from portal.signoffs.views.rounds import shows_errors_on_status
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.jinja.filters import get_user_timezone
+from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect
 
 
@@ -103,7 +104,9 @@ def remind(round_id: str) -> ResponseReturnValue:
 def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
     """Summarize how many members were reminded and why others were skipped."""
     recent, at_limit, no_recipient = result.recent, result.spent, result.alone
-    summary = msg_plural("Reminder sent to %(n)s member.", "Reminders sent to %(n)s members.", result.sent)
+    summary = describe_sending(
+        msg_plural("Reminder sent to %(n)s member.", "Reminders sent to %(n)s members.", result.sent)
+    )
     details = (
         (
             recent,

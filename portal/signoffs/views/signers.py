@@ -23,6 +23,7 @@ from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
 from portal.web.forms import StepUpForm
+from portal.web.mail_notices import describe_sending
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_message, flash_problem
 
@@ -69,7 +70,9 @@ def request_signer(
             )
             for message in uses:
                 flash_message(message)
-            return _return_to_status(signer.stage, msg("Request sent to %(email)s.", email=new_request.email))
+            return _return_to_status(
+                signer.stage, describe_sending(msg("Request sent to %(email)s.", email=new_request.email))
+            )
     back = _get_return_path(signer.stage)
     page = render_template(
         "signoffs/request_signer.html", signer=signer, form=form, problems=form.problems, uses=uses, back=back

@@ -110,8 +110,8 @@ def test_saved_mail_server_sends_test_email_and_disables_test_inbox(browser, smt
     assert "Test inbox" not in browser.get("/settings")
 
 
-def test_the_email_page_warns_that_emails_without_a_server_are_not_sent_later(browser):
-    assert "will not be sent later" in browser.get("/settings/email")
+def test_the_email_page_warns_that_open_requests_are_sent_once_a_server_is_saved(browser):
+    assert "are sent to their real addresses" in browser.get("/settings/email")
 
 
 def test_email_page_warns_about_the_sent_folder_and_saves_the_daily_limit(browser):
