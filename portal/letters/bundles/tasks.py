@@ -86,7 +86,8 @@ def make_bundle_handler(house: Installation) -> TaskHandler:
         )
         # The README lists the digests. Fetch each file twice instead of holding them all in memory.
         digests = {path: digest_bytes(paths[path]()) for path in sorted(paths)}
-        readme = archive.build_readme(issue.reference, digests, rehearsal=rehearsal)
+        languages = ("en", "ja") if db.fetch(members.get_association).uses_japanese else ("en",)
+        readme = archive.build_readme(issue.reference, digests, rehearsal=rehearsal, languages=languages)
         paths[archive.README] = lambda: readme
         progress.step(1)
         assert issue.sealed_at is not None  # Checked when the task was enqueued.

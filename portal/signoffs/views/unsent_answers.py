@@ -19,6 +19,7 @@ _FIELDS: Final = (
     "decision",
     "title",
     "latin_name",
+    "english_title",
     "naming",
     "listing",
     "corrections",
