@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.dashboard import member_merge
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.sending import service as sending
@@ -86,6 +87,22 @@ def test_copy_lists_only_members(office, change):
     statement = sa.text(f"UPDATE member SET {change} WHERE contact_email = '{YAMADA}'")
     db.run(lambda session, _act: session.execute(statement), office.staff)
     assert list_emails(copy(office)) == {JANE}
+
+
+def test_copy_lists_a_merged_company_once(office):
+    view = office.send(f"Acme, Jane Smith, {JANE}\nDelta Ltd, Bob Ray, {BOB}")
+    db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
+    ids = {"twin_id": office.members["Acme, Inc."], "kept_id": office.members["Delta Ltd"]}
+    shown = db.read(member_merge.preview_member_merge, office.staff, **ids).digest
+    db.run(member_merge.merge_members, office.staff, shown=shown, **ids)
+    assert list_emails(copy(office)) == {BOB}
+
+
+def test_copy_warns_of_a_name_that_is_not_public(site, office):
+    office.edit("the fees", "the fees of Acme, Inc.")
+    office.send()
+    editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
+    assert "which is not public" in site.get(office.staff, editor)
 
 
 def test_replaced_signer_does_not_return_through_an_older_case(office_on_each_database):

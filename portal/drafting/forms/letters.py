@@ -6,7 +6,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from flask import request
-from flask_babel import format_date
 from flask_babel import lazy_gettext as _l
 from wtforms import FileField, HiddenField, IntegerField, RadioField, SelectField, StringField
 from wtforms.validators import InputRequired, Length, Optional, StopValidation
@@ -16,6 +15,7 @@ from portal import db
 from portal.campaigns.service import list_campaigns
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.dates import format_day, to_local_time
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.drafting import search
 from portal.drafting.forms.imports import ImportForm
@@ -30,7 +30,7 @@ from portal.drafting.text.blocks import list_entries
 from portal.drafting.text.document import MAX_LINE
 from portal.drafting.text.plain_text import MAX_SOURCE, parse_source
 from portal.web.context import current_language
-from portal.web.jinja.filters import get_localized_language_name
+from portal.web.jinja.filters import get_date_style, get_localized_language_name
 
 _OTHER_LANGUAGES: Final = (
     "bg",
@@ -59,11 +59,11 @@ def list_language_choices(current: Iterable[str] = ()) -> list[tuple[str, str]]:
 
 
 def _label_copy(letter: search.LetterTitle, recipient: Mapping[str, str]) -> str:
-    language = current_language()
+    language, style = current_language(), get_date_style()
     parts = (
         get_localized_text(letter.title, language),
         get_localized_text(recipient, language),
-        format_date(letter.created_at, "long"),
+        format_day(to_local_time(letter.created_at, style).date(), style) if letter.created_at else "",
         "" if letter.revision else msg("Draft").render(language),
     )
     return " · ".join(filter(None, parts))

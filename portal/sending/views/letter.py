@@ -16,7 +16,7 @@ from portal.sending.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.installation import current_installation
-from portal.web.responses import flash_message
+from portal.web.responses import flash_problem
 from portal.web.submissions.resume import resumes_draft
 
 
@@ -48,8 +48,8 @@ def _start_letter(act: Actor, form: LetterForm) -> str | None:
         return url_for("drafting.brief", campaign_id=campaign.id, start="yes")
     letter = db.run(copies.copy_with_settings, act, letter_id=form.copy.data or "", **values)
     if term := db.fetch(copies.find_withheld_term, form.copy.data or ""):
-        flash_message(
-            msg("The text mentions “%(name)s”, which was withheld. Check it before you send.", name=term)
+        flash_problem(
+            msg("The text mentions “%(name)s”, which is not public. Check it before you send.", name=term)
         )
     return url_for("drafting.edit", letter_id=letter.id)
 
