@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns import service as campaigns
 from portal.campaigns.sharing import is_withheld
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
@@ -80,6 +81,8 @@ def build_approval_details(
         act.grant is None or is_in_scope(session, act.grant, "works.show", {"campaign_id": view.campaign_id})
     )
     note, rows = _list_works(session, view, act.member_id if is_identified else None, style.language)
+    if act.member_id and campaigns.get_participant(session, view.campaign_id, act.member_id).state == "left":
+        is_identified = False  # The Exhibits page is closed to it.
     exhibits = list(_list_exhibits(session, act, view, is_identified=is_identified))
     return ApprovalDetails(style.language, list(_list_terms(view, style)), exhibits, note, rows)
 

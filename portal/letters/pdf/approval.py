@@ -22,7 +22,7 @@ from portal.lib.pdf.tables import PdfColumn, PdfTableStyle, TableBlock
 class ApprovalDetails:
     """What one reader gets besides the letter's text.
 
-    ``terms`` holds the cover's headings and texts. A row of ``works`` has a title, year and listing limit.
+    ``terms`` holds headings and texts. A row of ``works`` has a title, year and listing limit.
     """
 
     language: str
@@ -33,17 +33,12 @@ class ApprovalDetails:
 
 
 def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator[FlowBlock | PageBreak]:
-    """Yield the cover page, the letter and its annexes, with only the reader's works in the schedule."""
+    """Yield the letter, its annexes with only the reader's works in the schedule, and a page of terms."""
     language = details.language
 
     def clean(text: LazyMessage | str) -> str:
         return replace_missing_glyphs(text if isinstance(text, str) else text.render(language), language)
 
-    yield build_heading(clean(msg("For internal approval")), language)
-    for heading, text in details.terms:
-        yield build_heading(clean(heading), language, level=2, before=6)
-        yield build_paragraph(clean(text), language, size=9.5)
-    yield PageBreak()
     yield from layout_texts(letter)
     yield from layout_exhibits(letter, ())
     if letter.has_schedule:
@@ -60,3 +55,8 @@ def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator
             ),
         )
     yield from layout_list_annex(letter, ())
+    yield PageBreak()
+    yield build_heading(clean(msg("For internal approval")), language)
+    for heading, text in details.terms:
+        yield build_heading(clean(heading), language, level=2, before=6)
+        yield build_paragraph(clean(text), language, size=9.5)

@@ -84,7 +84,7 @@ def _draw_letter(letter: LayoutContext, schedule_csv: bytes) -> PdfCanvas:
 def render_text_pdf(
     projection: Mapping[str, Any], pictures: Iterable[PdfImage] = (), details: ApprovalDetails | None = None
 ) -> bytes:
-    """Render the letter's text in each language, without signatories. *details* add a cover and annexes."""
+    """Render the letter's text in each language, without signatories. *details* add annexes and terms."""
     letter = LayoutContext(projection, {image.digest: image for image in pictures})
     with use_typesetter(_get_typesetter(letter)):
         blocks = layout_approval(letter, details) if details else assembly.layout_texts(letter)

@@ -48,7 +48,7 @@ _CAMPAIGN_ENDPOINTS: Final[Mapping[str, str]] = {
     ),
     "members": "logo logo_image",
     "evidence": "index file",
-    "letters": "make_bundle",
+    "letters": "make_bundle stage_preview",
     "campaigns": "show",
     "desk": "campaign letter",
     "errands": "show file seen stop",

@@ -66,7 +66,7 @@ def test_pages_show_no_exhibit_or_member_and_every_link_on_them_works(site, supp
             exhibit["sha256"][:8],
             "Company 0",
             "works list",
-            "Preview draft",
+            "internal approval",
             "someone else",
             "Comment on",
         ):
