@@ -64,6 +64,7 @@ def crawl(
     on_response: Callable[[str, TestResponse], object] | None = None,
     *,
     alike_pages: int = 2,
+    skipped_prefixes: tuple[str, ...] = (),
 ) -> CrawlResult:
     """Fetch *starts* and the pages they link to. *on_response* runs while the page's parse is cached.
 
@@ -78,7 +79,7 @@ def crawl(
     )
     while queue and len(result.answers) < MAX_PAGES:
         url = queue.popleft()
-        if not url_filter.takes(url):
+        if url.startswith(skipped_prefixes) or not url_filter.takes(url):
             continue
         try:
             response = client.get(url)

@@ -16,6 +16,7 @@ from flask import Flask
 from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
+from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.correspondence import email_outcomes, letter_email, service
@@ -105,6 +106,19 @@ def office(tmp_path, database, make_scenario):
             app, IssuedLetterFixture(make_scenario(4, officers=1), app.extensions["rensho-house"]), relay
         )
     relay.stop()
+
+
+def test_cover_email_is_in_recipient_language(tmp_path, sqlite_database, make_scenario):
+    with small_app(tmp_path, sqlite_database) as app:
+        scenario, house = make_scenario(4, officers=1), app.extensions["rensho-house"]
+        options = campaigns.LetterOptions(recipient_language="en")
+        db.run(
+            campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options
+        )
+        draft = IssuedLetterFixture(scenario, house).run(
+            letter_email.build_draft, scenario.staff, house=house
+        )
+    assert (draft.issue.editions[0].projection["prevails"], draft.language) == ("ja", "en")
 
 
 def attachments(message):

@@ -47,6 +47,17 @@ class Office:
         texts, versions = {"en": copy.text.replace(old, new)}, {"en": copy.version}
         db.run(working_copy.save_texts, self.staff, letter_id=self.letter.id, texts=texts, versions=versions)
 
+    def add_translation(self, language):
+        copy = db.read(working_copy.get_working_copy, self.staff, letter_id=self.letter.id)["en"]
+        db.run(
+            working_copy.set_languages,
+            self.staff,
+            letter_id=self.letter.id,
+            sources={"en": "en", language: "en"},
+            prevails="en",
+            versions={"en": copy.version},
+        )
+
     def column(self, query):
         """Run an SQL query and return its first column."""
         return db.read(lambda session, _act: list(session.scalars(sa.text(query))), self.staff)

@@ -47,7 +47,7 @@ def visit(app):
 
 
 def sign(visitor, **fields):
-    return visitor.press("Approve and sign", title="Counsel", **fields).enter_code("Confirm and sign")
+    return visitor.press("Approve and sign", **{"title": "Counsel"} | fields).enter_code("Confirm and sign")
 
 
 def list_signatories(app, office):
@@ -157,12 +157,24 @@ def test_letter_can_be_sent_again_without_a_joint_issuer_that_declined(site, off
 
 def test_default_countries_are_shown_before_they_are_frozen(app, site, office, visit):  # noqa: F811
     page = press(site, open_review(site), 422, send="1", locations="y")
-    assert "Japan will be printed as its country" in page
+    assert "Japan will be printed as the country of: Acme" in page
     press(site, page, 303, send="1")
     jane = visit()
     assert "Country or regionJapan" in jane.text
     sign(jane)
     assert list_signatories(app, office)[0]["location"] == {"en": "Japan"}
+
+
+def test_english_job_title_is_recorded_and_survives_a_revision(app, office, visit):
+    office.add_translation("ja")
+    office.send(letter_options=campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.signers))
+    yamada = visit(YAMADA)
+    yamada.press("Approve and sign", title="法務部長", english_title="x" * 300)
+    assert (yamada.status, list_choices(yamada, "english_title")) == (422, ["x" * 300])
+    sign(yamada, title="法務部長", english_title="Head of Legal")
+    revise(office)
+    sign(visit(YAMADA), title="法務部長")
+    assert list_signatories(app, office)[0]["signer"]["title"] == {"ja": "法務部長", "en": "Head of Legal"}
 
 
 def test_latin_name_is_recorded_and_survives_a_revision(app, office, visit):

@@ -5,7 +5,6 @@ from types import SimpleNamespace
 import pytest
 
 from portal import db
-from portal.drafting import working_copy
 from portal.drafting.wizard.service import get_wizard_state
 from portal.members import service as members
 from portal.members.names import sort_members
@@ -38,16 +37,7 @@ def test_recipient_language_is_chosen_or_guessed(prevails, name, address, answer
 
 def test_review_shows_guessed_language_and_freezes_correction(site, office):  # noqa: F811
     assert "Recipient’s language" not in open_review(site)
-    staff, letter = office.staff, {"letter_id": office.letter.id}
-    versions = {"en": db.read(working_copy.get_working_copy, staff, **letter)["en"].version}
-    db.run(
-        working_copy.set_languages,
-        staff,
-        **letter,
-        sources={"en": "en", "ja": "en"},
-        prevails="en",
-        versions=versions,
-    )
+    office.add_translation("ja")
     page = open_review(site)
     assert "Currently English." in page
     assert "Use a language code" in press(
@@ -56,7 +46,7 @@ def test_review_shows_guessed_language_and_freezes_correction(site, office):  # 
     round_id = press(site, page, 303, send="1", signatory_style="names", recipient_language="ja").rpartition(
         "/"
     )[2]
-    assert db.read(signoffs.get_round, staff, round_id=round_id).frame["presentation"] == {
+    assert db.read(signoffs.get_round, office.staff, round_id=round_id).frame["presentation"] == {
         "recipient_language": "ja"
     }
 

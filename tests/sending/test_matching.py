@@ -203,7 +203,7 @@ def test_new_members_get_country_of_association(app, site, office):  # noqa: F81
         site.post(office.staff, "/association/edit", code, country=country, **fields)
         return db.read(lambda session, _act: members.get_default_country(session), office.staff)
 
-    assert [set_country("Atlantis", 422), set_country(""), set_country("France")] == ["JP", "NO", "FR"]
+    assert [set_country("Atlantis", 422), set_country(""), set_country("France")] == ["", "NO", "FR"]
     assert re.search(r'name="country"[^>]*value="FR"', site.get(office.staff, "/members/new"))
     assert office.review("Borealis, Kim Vale, kim@office.example").lines[0].country == "FR"
     office.send([signer_for("Borealis")])

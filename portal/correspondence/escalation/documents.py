@@ -12,6 +12,7 @@ from datetime import date
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual_message
+from portal.core.i18n.stamps import localize_stamp
 from portal.core.statements import is_statement
 from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.drafting.text.blocks import OPENING_ID
@@ -99,6 +100,7 @@ def build_press_statement(case: EscalationCase) -> Document:
             _build_supporters_part(case),
             _build_verification_part(case),
         ],
+        LANGUAGES,
     )
 
 
@@ -331,12 +333,19 @@ def _build_section(section_id: str, part: DocumentPart, language: str) -> Sectio
     return Section(section_id, heading.render(language), tuple(blocks))
 
 
-def _build_document(case: EscalationCase, title: LazyMessage, parts: Sequence[DocumentPart]) -> Document:
-    """Assemble a document, omitting sections that have no paragraphs."""
-    stamp = "予行 / REHEARSAL " if case.letter["rehearsal"] else ""
+def _build_document(
+    case: EscalationCase, title: LazyMessage, parts: Sequence[DocumentPart], languages: tuple[str, ...] = ()
+) -> Document:
+    """Assemble a document, omitting sections that have no paragraphs.
+
+    By default it has a Japanese text only if the letter or the association's name does.
+    """
+    has_japanese = "ja" in (*case.letter["languages"], *case.letter["association"]["names"])
+    languages = languages or (LANGUAGES if has_japanese else ("en",))
+    stamp = localize_stamp("予行 / REHEARSAL ", languages) if case.letter["rehearsal"] else ""
     filled = [part for part in parts if part[1]]
     sections = {
         language: tuple(_build_section(f"s{n}", part, language) for n, part in enumerate(filled, start=1))
-        for language in LANGUAGES
+        for language in languages
     }
-    return Document(LANGUAGES, LANGUAGES[0], {tag: stamp + title.render(tag) for tag in LANGUAGES}, sections)
+    return Document(languages, languages[0], {tag: stamp + title.render(tag) for tag in languages}, sections)
