@@ -25,6 +25,7 @@ from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import emails
+from portal.signoffs.answers.entry import parse_printed_person
 from portal.signoffs.consents import Consents
 from portal.signoffs.models import Decision, PreparedAnswer, Round
 from portal.signoffs.preconditions import (
@@ -82,10 +83,12 @@ def prepare_answer(
     consents: Mapping[str, Any] | None = None,
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
+    printed_person: Mapping[str, str] | None = None,
 ) -> PreparedAnswerView:
     """Store a non-binding answer for a signatory, superseding any earlier one.
 
-    An incomplete, stale or late answer raises the same errors as in `submit_signoff`.
+    An incomplete, stale or late answer raises the same errors as in `submit_signoff`. *printed_person* is
+    only offered to the signatory, who declares it and may change it even under the two-person rule.
     """
     require_permission(act, Permission.answer_prepare, member_id=act.member_id)
     row = db.lock_row(session, Round, round_id)
@@ -99,12 +102,15 @@ def prepare_answer(
     parsed_consents, objection = validate_answer_content(
         session, view, decision, consents, reason, reservation, member_id=line.member_id
     )
+    naming = parsed_consents.naming if parsed_consents else None
+    printed = parse_printed_person(view.frame, line.member_id, naming, printed_person)
     prepared = PreparedAnswer(
         id=new_id(),
         round_id=round_id,
         member_id=line.member_id,
         person_id=act.person_id,
-        content=serialize_answer(decision, parsed_consents, reason, objection),
+        content=serialize_answer(decision, parsed_consents, reason, objection)
+        | ({"printed": printed} if printed else {}),
         shown=shown.as_json(),
         at=act.at,
     )
@@ -162,7 +168,9 @@ def check_two_person_rule(
     """
     prepared = get_latest_prepared_answer(session, round_id, member_id)
     matches = (
-        prepared is not None and prepared.matches_digests(shown) and dict(prepared.content) == dict(says)
+        prepared is not None
+        and prepared.matches_digests(shown)
+        and {**prepared.content, "printed": None} == {**says, "printed": None}
     )
     is_own = prepared is not None and is_same_person(act, prepared.person_id, prepared.person_name)
     if prepared is not None and matches and not is_own:

@@ -26,7 +26,7 @@ from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.consents import fit_consents, narrow_consents
 from portal.signoffs.forms.printed_person import PrintedPersonFields
 from portal.signoffs.models import APPROVALS, CloseCode, Decision, RoundState, Visibility
-from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding
+from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding, get_printed_person
 from portal.signoffs.receipts.labels import ANSWER_LABELS
 from portal.signoffs.requests.grants import MAX_TITLE
 from portal.signoffs.rounds.frame import list_issuer_ids
@@ -194,6 +194,8 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
         self.decision.data, self.reason.data = content["decision"], content["reason"]
         self.section.data, self.reservation.data = reservation.get("section_id"), reservation.get("text", "")
         self.fill_consents(content["consents"])
+        for name, value in get_printed_person(content).items():
+            self[name].data = value
 
     def take_back(self) -> None:
         """Clear every consent. Only programs written for version 0.1 call this."""

@@ -118,7 +118,13 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
     """Prepare or record the answer in a validated form. Otherwise ask to confirm it, or show the errors."""
     try:
         if request.form.get("do") == "prepare":
-            db.run(service.prepare_answer, act, round_id=round_id, **form.answer())
+            db.run(
+                service.prepare_answer,
+                act,
+                round_id=round_id,
+                printed_person=form.entered_person,
+                **form.answer(),
+            )
             unsent_answers.discard_answer(act.member_id)
             notice = msg("Answer prepared. Your company’s signers will be notified.")
             return flash_and_redirect(notice, "signoffs.sign", round_id=round_id)

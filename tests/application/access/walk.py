@@ -106,6 +106,7 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     **{f"sending.sign_on{page}": {"token": "mailed_token"} for page in ("", "_image", "_status")},
     "signoffs.record": {"round_id": "heard_round_id"},
     "signoffs.record_withdrawal": {"round_id": "heard_round_id"},
+    "letters.stage_preview": {"letter_id": "voting_letter_id"},
     "signoffs.resend": {"letter_id": "voting_letter_id"},
     "signoffs.send_link": {"letter_id": "voting_letter_id"},
     "signoffs.send_back": {"heard_id": "waiting_heard_id"},

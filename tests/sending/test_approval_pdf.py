@@ -1,0 +1,86 @@
+"""The PDF that a signer circulates for internal approval."""
+
+import io
+from dataclasses import replace
+
+import pytest
+import sqlalchemy as sa
+from PIL import Image
+
+from portal import db
+from portal.core.i18n.dates import DateStyle
+from portal.core.permissions import Role
+from portal.evidence import service as evidence
+from portal.letters.issuance import approval
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.sending.test_link_stages import YAMADA, Visitor, circulate, execute, letter  # noqa: F401 - a fixture
+from tests.signoffs.requests.helpers import configure
+
+pytestmark = pytest.mark.integration
+
+
+@pytest.fixture
+def case(app, letter):  # noqa: F811
+    """Return the `Office`, with a public exhibit and one for the recipient only."""
+    for colour in ("teal", "maroon"):
+        Image.new("RGB", (320, 120), colour).save(image := io.BytesIO(), "PNG")
+        db.run(
+            evidence.add_exhibit,
+            letter.staff,
+            campaign_id=letter.letter.campaign_id,
+            title={"en": f"A {colour} lighthouse"},
+            captured_at=letter.staff.at,
+            data=image.getvalue(),
+            file_name="capture.png",
+            files=app.extensions["rensho-house"].files,
+            addressee_only=colour == "maroon",
+        )
+    return letter
+
+
+def download(visitor, path=None):
+    """Return the text and the number of images of the PDF that the visitor's link offers."""
+    path = path or visitor.open(visitor.link).page.xpath("//main//a[contains(@href, '.pdf')]/@href")[0]
+    pdf = visitor.client.get(path).data
+    return " ".join(extract_pdf_text(pdf).split()), pdf.replace(b" ", b"").count(b"/Subtype/Image")
+
+
+@pytest.mark.parametrize("stage", ["comments", "signing"])
+def test_own_works_and_confidential_exhibits_need_the_code(app, case, stage):
+    circulate(case)
+    jane = Visitor(app).press("Upload your works list").enter_code().upload()
+    if stage == "signing":
+        case.send()
+    text, images = download(Visitor(app))
+    assert all(part in text for part in (f"Deadline for {stage}", "Authorisation to send", "teal", "Annex B"))
+    assert ("Paper Moon" in text, "maroon" in text, images) == (False, False, 1)
+    assert download(jane, f"{jane.link}/preview.pdf") == (text, images)
+    text, images = download(jane)
+    assert ("Paper Moon" in text, "maroon" in text, images) == (True, True, 2)
+    other = Visitor(app, YAMADA)
+    with other.client.session_transaction() as cookie:
+        cookie["language"] = "en"
+    assert "Paper Moon" not in download(other.start_session())[0]
+
+
+@pytest.mark.parametrize("module", [evidence, approval], ids=["current", "frozen"])
+def test_exhibit_with_a_withheld_description_has_no_text_or_image(app, case, monkeypatch, module):
+    case.send()
+    monkeypatch.setattr(module, "is_withheld", lambda *args: "teal" in str(args[-1]))
+    text, images = download(Visitor(app).start_session())
+    assert ("teal" in text, "maroon" in text, images) == (False, True, 1)
+
+
+def test_link_shows_no_exhibit_at_strict_assurance(app, case):
+    case.send()
+    configure(assurance="strict")
+    text, images = download(Visitor(app))
+    assert ("lighthouse" in text, images) == (False, 0)
+
+
+def test_company_that_has_left_gets_no_confidential_exhibit(app, case):
+    view, member_id = case.send(), case.members["Acme, Inc."]
+    execute(sa.text("UPDATE participation SET state = 'left'"))
+    reader = replace(case.staff, member_id=member_id, roles=frozenset({Role.signatory}))
+    details = db.read(approval.build_approval_details, reader, view, DateStyle())
+    assert ["picture" in exhibit for exhibit in details.exhibits] == [True, False]
