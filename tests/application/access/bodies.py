@@ -527,6 +527,7 @@ NEVER_ACCEPTED = (
     "identity.second_factor",
     "identity.sign_in",
     "members.officer",  # Strict forbids self-appointment: tests/members/setup covers it.
+    "signoffs.reuse_works",  # there is no earlier list; see tests/signoffs/schedule/test_earlier_lists.py
     "members.seats",  # the seat does not exist
     "members.setup",  # The installation is set up: tests/members/setup covers it.
     "sending.sign_on",  # Strict has no sign-on link. tests/sending/test_sign_on.py covers these two.
