@@ -39,10 +39,9 @@ class LetterRow:
 
 def list_campaign_ids(session: Session, act: Actor) -> list[str]:
     """Return the campaigns that were not discarded: those with a letter to issue, then newest first."""
-    finished = drafting.find_finished_campaign_ids(session, select_sealed_letter_ids())
-    discarded = drafting.find_discarded_campaign_ids(session)
+    finished = drafting.count_finished_letters(session, select_sealed_letter_ids())
     # Search still finds the discarded ones.
-    listed = (view.id for view in campaigns.list_campaigns(session, act) if view.id not in discarded)
+    listed = (view.id for view in campaigns.list_campaigns(session, act) if finished.get(view.id) != 0)
     return sorted(listed, key=finished.__contains__)
 
 

@@ -192,13 +192,15 @@ def list_active_letter_ids(session: Session, campaign_id: str) -> list[str]:
 
 def find_finished_campaign_ids(session: Session, issued_ids: sa.Select[str]) -> set[str]:
     """Return the campaigns whose letters are all discarded or among *issued_ids*. No access check."""
+    return set(count_finished_letters(session, issued_ids))
+
+
+def count_finished_letters(session: Session, issued_ids: sa.Select[str]) -> dict[str, int]:
+    """Return the number of issued letters in each finished campaign: 0 if all were discarded."""
     pending = sa.select(Letter.campaign_id).where(Letter.abandoned_at.is_(None), Letter.id.not_in(issued_ids))
-    return set(session.scalars(sa.select(Letter.campaign_id).except_(pending)))
-
-
-def find_discarded_campaign_ids(session: Session) -> set[str]:
-    """Return the campaigns whose letters are all discarded. No access check."""
-    return find_finished_campaign_ids(session, sa.select(Letter.id).where(sa.false()))
+    query = sa.select(Letter.campaign_id, sa.func.count() - sa.func.count(Letter.abandoned_at))
+    query = query.where(Letter.campaign_id.not_in(pending.correlate(None))).group_by(Letter.campaign_id)
+    return {row[0]: row[1] for row in session.execute(query)}
 
 
 @db.prepared_query
