@@ -185,3 +185,13 @@ def test_staff_cannot_replace_own_list_or_add_one_after_signing_ends(site):
         db.run(provide_list, staff, **scope(site), rows=ROWS)
     with pytest.raises(Conflict, match="signing has closed"):
         db.run(provide_list, site.scenario.at(staff, staff.at + timedelta(days=30)), **scope(site), rows=ROWS)
+
+
+@pytest.mark.integration
+def test_marked_works_of_a_reused_list_are_shown_before_signing(site, monkeypatch):
+    monkeypatch.setattr("portal.signoffs.answers.signing_page.list_marked_titles", lambda *_: ["Moon"])
+    start_next_case(site)
+    page = reach_choice(site).press("Confirm and sign", works_choice=site.earlier.id)
+    assert get_answer(site) is None
+    page.press("Confirm and sign")
+    assert get_answer(site).works == 2
