@@ -17,6 +17,7 @@ from portal.dashboard.progress import (
     get_campaign_status,
     load_board_rows,
 )
+from portal.drafting.service import count_finished_letters
 from portal.signoffs import tally, vote_groups
 
 
@@ -72,3 +73,8 @@ def list_progress_steps(line: BoardRow, *, with_works: bool = True) -> tuple[tup
         (msg("Draft read"), "done" if read else "open"),
         (msg("Answered"), answered),
     )
+
+
+def find_finished_campaign_ids(session: Session, issued_ids: sa.Select[str]) -> set[str]:
+    """Return the campaigns whose letters are all discarded or among *issued_ids*. No access check."""
+    return set(count_finished_letters(session, issued_ids))

@@ -190,11 +190,6 @@ def list_active_letter_ids(session: Session, campaign_id: str) -> list[str]:
     return [row.id for row in _select_campaign_letters(session, campaign_id) if row.abandoned_at is None]
 
 
-def find_finished_campaign_ids(session: Session, issued_ids: sa.Select[str]) -> set[str]:
-    """Return the campaigns whose letters are all discarded or among *issued_ids*. No access check."""
-    return set(count_finished_letters(session, issued_ids))
-
-
 def count_finished_letters(session: Session, issued_ids: sa.Select[str]) -> dict[str, int]:
     """Return the number of issued letters in each finished campaign: 0 if all were discarded."""
     pending = sa.select(Letter.campaign_id).where(Letter.abandoned_at.is_(None), Letter.id.not_in(issued_ids))

@@ -47,6 +47,7 @@ _NON_PERSONAL_COLUMNS = """
     works_column.name works_row.title works_row.title_ja works_row.title_en works_staged_row.title
     works_staged_row.title_ja works_staged_row.title_en works_submitted_row.title works_submitted_row.title_ja
     works_submitted_row.title_en works_upload.file_name delivery.slip_name inquiry_exhibit.file_name
+    signature_request.may_have_title
 """
 _COLUMNS_ERASED_BY_OWN_PACKAGE = """
     authority.verified_name invitation.email invitation.email_key invitation.name invitation.title
