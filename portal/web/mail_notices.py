@@ -14,4 +14,4 @@ def describe_sending(confirmation: LazyMessage) -> LazyMessage:
         return confirmation
     if settings.lacks_mail_server:
         return msg("Saved. Emails will stay queued until an email server is set up.")
-    return msg("Test inbox only: %(confirmation)s", confirmation=confirmation)
+    return msg("Emails go only to the test inbox. %(confirmation)s", confirmation=confirmation)

@@ -122,6 +122,11 @@ def test_signing_stage_shows_progress_bar_deadline_and_primary_action_once(app):
     assert status.main.find(".//{*}line").get("x1") == "75.0%"
     assert status.text.count("Deadline") == 1
     assert status.tabs == ["Status", "Letter", "Works", "Exhibits", "More"]
+    scenario.sign(1)
+    scenario.sign(2)
+    text = read_status(app, scenario).text
+    assert "Quorum met" in text
+    assert "Send reminders" in text
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,7 @@ def test_saving_a_server_sends_open_invitations_and_requests_once(app, office):
     deliver_due(office.staff.at + timedelta(minutes=5))
     db.run(members.revoke_invitation, office.staff, invitation_id=revoked.id)
     html = client.get(f"/invitations/{invitation.id}").text
-    assert "Test inbox only: New invitation" in html
+    assert "only to the test inbox. New invitation" in html
     assert "In test inbox" in html
     before = len(office.column("SELECT id FROM message"))
     server = {"host": "smtp.ha.example", "port": "587", "sender": "letters@ha.example"}

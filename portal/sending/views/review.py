@@ -225,7 +225,7 @@ def _submit(
         act = form.verify_step_up()
     if "circulate" in request.form:
         db.run(circulate_on_terms, act, review=letter_review, **arguments)
-        message = msg("Draft circulated for comments.")
+        message = describe_sending(msg("Draft circulated for comments."))
         sent_requests = db.read(
             requests.list_letter_requests, act, letter_id=letter_review.letter.id
         ).values()

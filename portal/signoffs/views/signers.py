@@ -70,9 +70,7 @@ def request_signer(
             )
             for message in uses:
                 flash_message(message)
-            return _return_to_status(
-                signer.stage, describe_sending(msg("Request sent to %(email)s.", email=new_request.email))
-            )
+            return _return_to_status(signer.stage, msg("Request sent to %(email)s.", email=new_request.email))
     back = _get_return_path(signer.stage)
     page = render_template(
         "signoffs/request_signer.html", signer=signer, form=form, problems=form.problems, uses=uses, back=back
@@ -138,5 +136,5 @@ def _get_return_path(stage: Stage) -> str:
 
 
 def _return_to_status(stage: Stage, message: LazyMessage) -> ResponseReturnValue:
-    flash_message(message)
+    flash_message(describe_sending(message))
     return redirect(_get_return_path(stage), 303)

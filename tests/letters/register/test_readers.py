@@ -7,6 +7,9 @@ import pytest
 from portal import db
 from portal.core.errors import NotFound
 from portal.correspondence import service as correspondence
+from portal.dashboard import progress, todo
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
 from portal.letters import service as letters
 from portal.letters.bundles.tasks import collect_bundle_files, enqueue_bundle
 from portal.letters.issuance.download_links import build_download_context, resolve_download
@@ -74,3 +77,17 @@ def test_company_that_withdraws_loses_access_and_its_queued_email(app, issued):
         html = client.get(path).text
         assert NOTICE in html
         assert "letter.pdf" not in html
+
+
+@pytest.mark.integration
+def test_failed_delivery_is_listed_before_the_next_step(issued):
+    scenario, staff = issued.scenario, issued.scenario.staff
+    sent = correspondence.ManualDelivery(next(iter(correspondence.DeliveryChannel)), "Legal", staff.at)
+    delivery = issued.run(correspondence.record_delivery, sent=sent)
+    db.run(correspondence.fail_delivery, staff, delivery_id=delivery.id, at=staff.at, note="Returned.")
+    text = db.fetch(load_revision, scenario.round.revision_id).document
+    db.run(create_follow_up_letter, staff, letter_id=scenario.letter_id, text=text)
+    status = db.read(progress.get_campaign_status, staff, scenario.campaign_id)
+    todos = db.read(todo.get_campaign_todos, staff, status)
+    assert "could not be delivered" in str(todos.all_items[0].sentence)
+    assert todos.all_items[1] == todos.next
