@@ -88,7 +88,7 @@ class RedlinePdfContent:
 def render_redline_pdf(printed: RedlinePdfContent) -> bytes:
     """Render the redline as a tagged PDF. Characters that no font covers are printed as 〓."""
     metadata = PdfMetadata(
-        title=f"{localize_stamp(REHEARSAL, printed.new.document.languages)} {printed.title}"
+        title=f"{localize_stamp(REHEARSAL, printed.lines)} {printed.title}"
         if printed.rehearsal
         else printed.title,
         author=str(get_localized_text(printed.association, printed.style.language)),
@@ -265,7 +265,7 @@ def _draw_header_and_footer(content: RedlinePdfContent, canvas: PdfCanvas, page:
     with canvas.artifact("Pagination"):
         if content.rehearsal:
             font, red = get_sans_family("ja"), COLOURS[DiffKind.removed]
-            stamp = localize_stamp(REHEARSAL, content.new.document.languages)
+            stamp = localize_stamp(REHEARSAL, content.lines)
             canvas.draw_text(PAGE[0] / 2, PAGE[1] - 32, stamp, 10, style=font, align="centre", colour=red)
         if page > 1:
             canvas.draw_text(FRAME.left, PAGE[1] - 52, content.title, 8.5, style=style, colour=GREY)
