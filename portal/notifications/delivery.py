@@ -212,13 +212,14 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
     mail = mailer.get_mailer()
     mail = replace(mail, branding=cache(mail.branding))  # Read it once per batch.
     started, attempts, sent = time.monotonic(), 0, 0
-    with (
-        mail.backend.batch() if isinstance(mail.backend, SmtpMailer) else nullcontext(mail.backend) as backend
-    ):
+    with mail.backend.batch() if isinstance(mail.backend, SmtpMailer) else nullcontext() as connection:
         # Lease one message at a time, so that no lease expires while its message is waiting.
         due = db.run(lease_first, system_actor(now()))
         while due is not None:
-            error = _try_send(due, now(), mail, backend)
+            # A server that was saved during this batch must get the emails that saving it queued.
+            if isinstance(mail.backend, InboxMailer):
+                mail = replace(mailer.refresh_mailer(), branding=mail.branding)
+            error = _try_send(due, now(), mail, connection or mail.backend)
             attempts, sent = attempts + 1, sent + (error is None)
             time_limit = HARD_TIME_LIMIT if attempts < MIN_BATCH_SIZE else SOFT_TIME_LIMIT
             more = time.monotonic() - started < time_limit and not isinstance(error, OSError)

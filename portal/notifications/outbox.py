@@ -68,8 +68,8 @@ URGENT_TEMPLATES: Final = frozenset({*SECRET_LIFETIMES, "identity/no_password", 
 """Templates that a user is waiting for, which are sent ahead of all others."""
 ATTACHMENTS_KEY: Final = "_attachments"
 """The key under which a message's context stores its attachments."""
-REHEARSAL_KEY: Final = "_rehearsal"
-"""Set in the context of a message with a secret that was queued in a demo or a rehearsal."""
+REAL_USE_KEY: Final = "_real_use"
+"""Set in the context of a secret link's message, except in a demo, a rehearsal or before 0.4."""
 
 
 @dataclass(frozen=True)
@@ -139,8 +139,8 @@ def build_message(
         raise ValueError(f"{template} is given a secret and is not in SECRET_LINK_TEMPLATES")
     if attachments:
         context = {**context, ATTACHMENTS_KEY: [asdict(attachment) for attachment in attachments]}
-    if secret and mailer.get_mailer().is_rehearsal:
-        context = {**context, REHEARSAL_KEY: True}
+    if secret and template in SECRET_LINK_TEMPLATES and not mailer.get_mailer().is_rehearsal:
+        context = {**context, REAL_USE_KEY: True}
     return {
         "id": new_id(),
         "key": key,

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from datetime import timedelta
+from unittest import mock
 
 import pytest
 import sqlalchemy as sa
@@ -65,3 +66,29 @@ def test_correcting_an_address_clears_only_its_failure_from_the_warning(office):
     target = {"round_id": round_.id, "member_id": office.members["Acme, Inc."]}
     db.run(requests.request_signature, staff, **target, name="Jane Smith", email="js@acme.example")
     assert db.read(get_mail_warning, staff).failed == before - 2 > 0
+
+
+def test_emails_queued_by_an_earlier_version_stay_in_the_test_inbox(office):
+    def remove_markers(session, _act):
+        for row in session.scalars(sa.select(Message)):
+            row.context = {key: value for key, value in row.context.items() if not key.startswith("_")}
+
+    office.send()
+    deliver_due(office.staff.at)
+    db.run(remove_markers, office.staff)
+    db.run(
+        reissue_test_inbox, office.staff, policy=ResendPolicy(hooks.is_email_relevant, hooks.reissue_email)
+    )
+    assert office.column(QUEUED) == []
+
+
+def test_server_saved_during_a_batch_gets_the_remaining_emails(office):
+    def apply_settings(configured):
+        is_saved = office.column("SELECT id FROM message WHERE state = 'sent'")
+        return replace(configured, backend=server) if is_saved else configured
+
+    server = mock.Mock()
+    office.send()
+    mailer.configure_mailer(replace(mailer.get_mailer(), apply_stored_settings=apply_settings))
+    assert deliver_due(office.staff.at) - 1 == server.send.call_count > 0
+    assert len(office.column("SELECT id FROM message WHERE accepted_as IS NULL")) == 1

@@ -116,7 +116,7 @@ def resend_batch(
 def reissue_test_inbox(session: Session, act: Actor, *, policy: ResendPolicy) -> None:
     """Replace the invitations and requests that reached only the test inbox and still await an answer.
 
-    Call it once there is a mail server. Expired invitations and emails from a rehearsal are skipped.
+    Call it once there is a mail server. It skips expired invitations and whatever may be from a rehearsal.
     """
     require_permission(act, Permission.messages_repeat)
     db.acquire_advisory_lock(session, "resend failed emails")
@@ -127,7 +127,7 @@ def reissue_test_inbox(session: Session, act: Actor, *, policy: ResendPolicy) ->
     )
     for row in session.scalars(query.order_by(Message.id)).all():
         expiry = row.context.get("expires_at")
-        is_stale = outbox.REHEARSAL_KEY in row.context or (
+        is_stale = outbox.REAL_USE_KEY not in row.context or (
             expiry and datetime.fromisoformat(expiry) <= act.at
         )
         if not is_stale and get_email_state(row.id, row.state) == TEST_INBOX:
