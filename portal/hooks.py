@@ -22,6 +22,7 @@ from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import TWO_FACTOR_ROLES, Permission
 from portal.correspondence import letter_email
+from portal.correspondence.visibility import is_delivered
 from portal.dashboard import visibility
 from portal.dashboard.views.status import render_round_status
 from portal.drafting.readiness.context import CheckResult
@@ -31,6 +32,7 @@ from portal.letters.installation import Installation
 from portal.letters.issuance.download_links import build_download_context
 from portal.letters.preflight import service as preflight
 from portal.letters.register.public_text import find_withheld
+from portal.letters.register.readers import configure_delivery_check
 from portal.members import service as members
 from portal.members.invitations.answers import SsoRegistryAdapter
 from portal.members.invitations.reminders import reissue_invitation_email
@@ -306,8 +308,9 @@ def install_link_holders() -> None:
 
 
 def install_withheld_search() -> None:
-    """Make the lower layers search the text that staff share for withheld names and titles."""
+    """Make the lower layers search shared text for withheld names, and tell when a letter was delivered."""
     configure_withheld_search(find_withheld)
+    configure_delivery_check(is_delivered)
 
 
 def create_mailer(house: Installation) -> mailer.Mailer:

@@ -12,7 +12,6 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.correspondence.models import Delivery, DeliveryState, MemberAccess, MemberAccessSetting
-from portal.letters.register.readers import configure_delivery_check
 from portal.members import service as members
 from portal.signoffs.rounds.case_queries import has_declined
 
@@ -24,15 +23,11 @@ def require_participant(session: Session, act: Actor, campaign_id: str) -> None:
         raise NotFound
 
 
-def _is_delivered(session: Session, issue_id: str) -> bool:
+def is_delivered(session: Session, issue_id: str) -> bool:
     """Return True if the letter was sent to a recipient, other than as a copy, and that has not failed."""
     was_sent = Delivery.state.in_([DeliveryState.dispatched, DeliveryState.confirmed])
     exists = sa.exists().where(Delivery.issue_id == issue_id, Delivery.is_copy.is_not(True), was_sent)
     return bool(session.scalar(sa.select(exists)))
-
-
-# On import, so that the worker and commands have it as well as the web application.
-configure_delivery_check(_is_delivered)
 
 
 def get_member_access(session: Session, campaign_id: str) -> MemberAccess:

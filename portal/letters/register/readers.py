@@ -15,7 +15,7 @@ from portal.signoffs import tally
 _is_delivered: Callable[[Session, str], bool] | None = None
 
 
-def configure_delivery_check(check: Callable[[Session, str], bool]) -> None:
+def configure_delivery_check(check: Callable[[Session, str], bool] | None) -> None:
     """Install a higher layer's query by issue id. Without it, no letter counts as delivered."""
     global _is_delivered  # noqa: PLW0603 - set at startup, like the mailer
     _is_delivered = check
