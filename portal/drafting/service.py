@@ -229,6 +229,11 @@ def mark_letter_abandoned(session: Session, act: Actor, *, letter_id: str) -> No
         log.append(session, act, "drafting:letter:abandoned", letter_id, {})
 
 
+def lock_letter_campaign(session: Session, letter_id: str) -> None:
+    """Lock the letter's campaign. A change that may retitle it takes this lock first."""
+    campaigns.lock_campaign(session, load_letter(session, letter_id).campaign_id)
+
+
 def lock_letter(session: Session, letter_id: str) -> LetterView:
     """Lock and return the letter. No other transaction can publish a revision until this one ends."""
     return _to_letter_view(session, db.lock_row(session, Letter, letter_id))

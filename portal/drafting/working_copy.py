@@ -29,6 +29,7 @@ from portal.drafting.service import (
     load_latest_revision,
     load_letter,
     lock_letter,
+    lock_letter_campaign,
     require_editable_text,
     require_not_abandoned,
 )
@@ -81,6 +82,8 @@ def save_texts(
     has an image that was not uploaded.
     """
     require_permission(act, Permission.text_edit)
+    if load_letter(session, letter_id).latest is None:
+        lock_letter_campaign(session, letter_id)
     view = lock_letter(session, letter_id)
     require_not_abandoned(view)
     require_editable_text(view)
@@ -169,6 +172,7 @@ def publish_revision(
     or note. Raises `Conflict` if the text equals the latest revision or is held by counsel.
     """
     require_permission(act, Permission.revision_publish)
+    lock_letter_campaign(session, letter_id)
     view = lock_letter(session, letter_id)
     require_not_abandoned(view)
     texts = _load_reviewed_copy(session, view, versions)

@@ -42,10 +42,11 @@ def copy_with_settings(
         collects_works=collects_works or source.collects_works,
         strict=source.strict,
     )
+    options = source.letter_options
+    if campaign.addressee["names"] != source.addressee["names"]:
+        options = replace(options, recipient_language="", cites_list=False)
     issuers = {merged.get(key, key) for key in source.issuers}
-    campaigns.set_letter_options(
-        session, act, campaign_id=campaign.id, options=source.letter_options, issuers=issuers
-    )
+    campaigns.set_letter_options(session, act, campaign_id=campaign.id, options=options, issuers=issuers)
     drafts.store_signers(session, letter.id, _list_signers(session, act, original, merged))
     terms.copy_terms(session, act, source_id=letter_id, letter_id=letter.id, merged=merged)
     return letter

@@ -337,7 +337,7 @@ def _lock_registry(session: Session) -> None:
 def _lock_and_review(session: Session, act: Actor, letter_id: str, signers: Sequence[Signer]) -> Review:
     require_permission(act, Permission.round_open)
     _lock_registry(session)
-    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
+    drafting.lock_letter_campaign(session, letter_id)
     _close_due_rounds(session, act, letter_id)  # Rounds are locked before their letter.
     drafting.require_not_abandoned(drafting.lock_letter(session, letter_id))
     return build_review(session, act, letter_id=letter_id, signers=signers)

@@ -19,7 +19,6 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, Factor, FactorKind, require_permission
 from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import msg
@@ -302,8 +301,7 @@ def _require_signed_text(session: Session, view: RoundView, shown: DisplayedDige
 
 def _lock_round(session: Session, act: Actor, round_id: str) -> RoundView:
     require_permission(act, Permission.round_change)
-    letter = drafting.load_letter(session, get_round_row(session, round_id).letter_id)
-    campaigns.lock_campaign(session, letter.campaign_id)
+    drafting.lock_letter_campaign(session, get_round_row(session, round_id).letter_id)
     view = build_round_view(session, db.lock_row(session, Round, round_id))
     if not takes_supporters(view.frame):
         raise Conflict(msg("This letter cannot be signed through a sign-on link."))

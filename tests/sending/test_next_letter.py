@@ -11,6 +11,7 @@ from portal.campaigns import service as campaigns
 from portal.dashboard import member_merge
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
+from portal.rehearsal.scenario import publish_working_copy
 from portal.sending import service as sending
 from portal.sending.copies import copy_with_settings
 from portal.sending.privacy import erase_planned_signer
@@ -26,6 +27,7 @@ from tests.sending.test_link_stages import JANE, YAMADA, Visitor
 from tests.sending.test_pages import press
 from tests.sending.test_parts_page import NEW, Secretary
 from tests.signoffs.views.test_voting import Site
+from tests.support.locks import record_locks
 
 BOB = "bob@acme.example"
 TITLED = read_signer_table(f"Company,Name,Job title,Email\nAcme,Jane Smith,Head of Rights,{JANE}").signers
@@ -207,3 +209,30 @@ def test_back_and_reload_lead_to_the_same_draft(site, office):
 def test_officer_above_a_name_with_typographic_apostrophe_is_not_a_company():
     text = f"{LETTER}\n\nMary Oak\nChief Executive, Harbour Pilots’ Guild"
     assert "Mary Oak" not in import_text(text).signatories
+
+
+@pytest.mark.parametrize("names", [{}, {"en": "Port Authority"}])
+def test_options_about_the_recipient_are_copied_only_for_the_same_one(office, names):
+    options = campaigns.LetterOptions(numbered=True, cites_list=True, recipient_language="ja")
+    update_campaign(office, letter_options=options)
+    values = {"addressee": {"names": names}, "collects_works": False}
+    office.letter = db.run(copy_with_settings, office.staff, letter_id=office.letter.id, **values)
+    assert get_campaign(office).letter_options == (
+        campaigns.LetterOptions(numbered=True) if names else options
+    )
+
+
+def test_review_warns_of_a_planned_signer_who_was_replaced_elsewhere(site, office):
+    office.send()
+    path = site.app.url_map.bind("").build("sending.review", {"letter_id": copy(office).letter.id})
+    assert "no longer the current signer" not in site.get(office.staff, path)
+    appoint(office, "Bob Ray", BOB)
+    assert f"({JANE}) is no longer the current signer" in site.get(office.staff, path)
+
+
+def test_retitling_locks_the_campaign_first(office):
+    with record_locks() as saving:
+        office.edit("Harbour fees", "Dock fees")
+    with record_locks() as publishing:
+        publish_working_copy(office.staff, office.letter.id, "First draft.")
+    assert saving[:2] == publishing[:2] == ["campaign", "letter"]

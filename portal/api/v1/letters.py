@@ -352,6 +352,7 @@ def get_text(session: Session, act: Actor, letter_id: Id) -> WorkingCopy:
 @api.route("PUT /drafts/{letter_id}/text", WRITE, msg("Update the working copy"))
 def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_match: IfMatch) -> WorkingCopy:
     """Save the working copy. The text is validated when it is published."""
+    drafting.lock_letter_campaign(session, letter_id)
     drafting.lock_letter(session, letter_id)
     current = get_text(session, act, letter_id)
     if_match.require(current)

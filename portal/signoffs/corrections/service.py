@@ -46,7 +46,7 @@ from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, validate_reaso
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.extension import extend_round
-from portal.signoffs.rounds.queries import build_round_view, get_roll, list_amendments
+from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row, list_amendments
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
@@ -127,6 +127,7 @@ def submit_working_copy(
     """
     if confirmation is not None:
         require_permission(act, Permission.correction_confirm, about=step_up_binding(round_id, shown))
+        drafting.lock_letter_campaign(session, get_round_row(session, round_id).letter_id)
     view = _lock_for_proposal(session, act, round_id)
     drafting.lock_letter(session, view.letter_id)
     document = working_copy.parse_working_copy(session, act, letter_id=view.letter_id)
@@ -254,6 +255,7 @@ def confirm_correction(
     period does.
     """
     require_permission(act, Permission.correction_confirm, about=step_up_binding(correction_id, shown))
+    drafting.lock_letter_campaign(session, get_round_row(session, round_id).letter_id)
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
     amendments = list_amendments(session, round_id)

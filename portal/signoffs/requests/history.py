@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.identity.people.email_addresses import address_key
 from portal.signoffs.models import Round
 from portal.signoffs.requests.models import LETTERS, SignatureRequest
 
@@ -41,6 +42,18 @@ def get_current_signers(session: Session, member_ids: Collection[str] | None) ->
         row.member_id: CurrentSigner(row.name, row.email, row.language, titles.get(_identify(row), ""))
         for row in (latest[key] for key in appointed_in.items())
         if row.revoked_at is None
+    }
+
+
+def find_replaced_signers(session: Session, emails: Mapping[str, str]) -> set[str]:
+    """Return the members whose address in *emails*, which is keyed by member id, is a former signer's."""
+    current = {
+        key: address_key(signer.email) for key, signer in get_current_signers(session, [*emails]).items()
+    }
+    return {
+        row.member_id
+        for row in _list_requests(session, [*emails])
+        if row.email_key == address_key(emails[row.member_id]) and row.email_key != current.get(row.member_id)
     }
 
 

@@ -22,6 +22,7 @@ from portal.signoffs.rounds import reminders
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 from tests.signoffs.test_races import run_concurrently
+from tests.support.locks import record_locks
 
 pytestmark = pytest.mark.both_databases
 
@@ -361,3 +362,11 @@ def test_concurrent_confirmations_and_signoffs_apply_correction_once(scenario):
     assert count_approvals(scenario, WINDOW_END) == sum(
         not isinstance(answer, Exception) for answer in results[2:]
     )
+
+
+def test_correction_locks_the_campaign_first(scenario):
+    scenario.open()
+    correction, colleague = propose(scenario), add_second_staff_user(scenario)
+    with record_locks() as tables:
+        confirm(scenario, correction, colleague)
+    assert tables[0] == "campaign"
