@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -14,7 +15,7 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.members import service as members
@@ -168,6 +169,16 @@ CANNOT_LEAVE_MESSAGES: Final = {
     ),
 }
 """The reason that a member cannot leave its campaign, by the state of the blocking round."""
+
+
+def explain_blocked_leave(round_: RoundView, at: datetime) -> LazyMessage:
+    """Return the reason that this round keeps a member from leaving its campaign."""
+    if round_.state is RoundState.open and not round_.accepts_answers(at):
+        return msg(
+            "Answers are not being accepted, but signing has not ended. You can stop taking part once it "
+            "has. If your company has signed, it can still withdraw its signature."
+        )
+    return CANNOT_LEAVE_MESSAGES[round_.state]
 
 
 @dataclass(frozen=True)
@@ -375,7 +386,7 @@ def leave_campaign(
     # Opening a round takes the same lock, so the member cannot leave while a roll is being built.
     campaigns.lock_campaign(session, campaign_id)
     if (round_ := find_round_blocking_leave(session, act, campaign_id=campaign_id)) is not None:
-        raise Conflict(CANNOT_LEAVE_MESSAGES[round_.state])
+        raise Conflict(explain_blocked_leave(round_, act.at))
     return campaigns.end_participation(
         session, act, campaign_id=campaign_id, member_id=member_id, reason=reason
     )

@@ -23,6 +23,7 @@ from portal.sending.sign_on import requests, review
 from portal.sending.sign_on.review import accept_requests
 from portal.signoffs.answers.history import get_last_consents
 from portal.signoffs.requests import codes
+from portal.signoffs.rounds import closing
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.sign_on.models import SignOnRequest
@@ -312,3 +313,19 @@ def test_oversized_logo_is_reported_on_the_form(app, path, monkeypatch):
     page = Visitor(app, path).ask(422, logo=(io.BytesIO(bytes(13 << 20)), "photo.png"))
     assert "smaller than 10 MB" in page
     assert "Harbourmaster" in page
+
+
+@pytest.mark.parametrize("ending", ["lapsed", "cancelled"])
+def test_supporter_is_told_that_signing_ended_but_not_why(visitor, office, ending):
+    visitor.ask()
+    visitor.confirm()
+    ids = office.column("SELECT id FROM sign_on_request")
+    db.run(accept_requests, office.staff, letter_id=office.letter.id, request_ids=ids)
+    if ending == "lapsed":
+        closing.close_due_rounds(system_actor(office.staff.at + timedelta(days=60)))
+    else:
+        (round_id,) = office.column("SELECT round_id FROM signoff")
+        db.run(closing.cancel_round, office.staff, round_id=round_id, reason="A private matter.")
+    (email,) = read_emails("signoffs/supporter_dropped")
+    assert "Signing has ended." in email
+    assert "private matter" not in email

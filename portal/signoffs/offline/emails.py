@@ -15,6 +15,7 @@ from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.receipts.labels import format_printed_person
+from portal.works.service import get_latest_submission
 
 
 def request_offline_confirmation(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:
@@ -48,8 +49,12 @@ def notify_offline_answer_recorded(
 
     Raises `Conflict` if there is no recipient: an answer is never recorded without the member being notified.
     """
+    works = get_latest_submission(session, round_.campaign_id, signoff.member_id)
     context = {
         **_build_round_context(round_),
+        "added_list": {"count": works.count, "at": works.submitted_at.isoformat()}
+        if signoff.approves and works and works.by_staff and works.id == signoff.submission_id
+        else None,
         "signoff_id": signoff.id,
         "decision": signoff.decision.value,
         "heard": dict(heard),

@@ -171,7 +171,7 @@ def _describe_request(request: Mapping[str, Any] | None, language: str) -> list[
     declared_at = _format_time(request["declared_at"], language) if request["declared_at"] else ""
     return [
         (msg("Signing authority declared by the signer"), declared_at),
-        (msg("Request emailed by"), f"{sender} {_format_time(request['sent_at'], language)}"),
+        (msg("Requested by"), f"{sender} {_format_time(request['sent_at'], language)}"),
     ]
 
 

@@ -16,6 +16,9 @@ from portal.signoffs.receipts.layout_v1_labels import Wording
 from portal.signoffs.receipts.layout_v2_labels import WordingV2
 
 _PHRASES: Final[Mapping[str, tuple[str, str]]] = {
+    # A request may have reached only the test inbox, so it is not called emailed.
+    "requested_by": ("Requested by", "依頼者"),
+    "requested_to": ("Request addressed to", "依頼の宛先"),
     "printed": ("Name to print", "掲載する氏名"),
     "printed.declared": (
         "%(person)s (declared by %(actor)s, not verified)",

@@ -215,6 +215,7 @@ def _mark_lapsed(session: Session, act: Actor, row: Round) -> RoundView:
         round_=view,
         member_ids=list_roll_member_ids(session, row.id),
     )
+    _notify_supporters(session, act, view)
     emails.notify_staff(
         session, act, template="signoffs/lapsed_staff", round_=view, roles=(Role.case_manager,)
     )
@@ -273,7 +274,23 @@ def _mark_cancelled(
         member_ids=list_roll_member_ids(session, row.id) if notify else (),
         context={"reason": reason, "code": code and code.value},
     )
+    if notify and code is not CloseCode.superseded:  # The next round asks them again.
+        _notify_supporters(session, act, view)
     return view
+
+
+def _notify_supporters(session: Session, act: Actor, view: RoundView) -> None:
+    """Tell the supporters who signed that signing has ended. The reason is only for members."""
+    answers = tally.get_latest_answers(session, view.id, supporters=True)
+    emails.notify_members(
+        session,
+        act,
+        template="signoffs/supporter_dropped",
+        round_=view,
+        member_ids=[key for key, answer in answers.items() if answer.approves],
+        context={"has_ended": True},
+        about="ended",
+    )
 
 
 def abandon_letter(session: Session, act: Actor, *, letter_id: str, notify: bool = True) -> None:

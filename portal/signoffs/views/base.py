@@ -103,7 +103,7 @@ def takes_part(campaign_id: str) -> bool:
 def kept_in(campaign_id: str) -> tuple[RoundView, LazyMessage] | None:
     """Return the round that prevents the user's member from leaving the campaign, and the reason."""
     round_ = db.read(service.find_round_blocking_leave, current_actor(), campaign_id=campaign_id)
-    return None if round_ is None else (round_, service.CANNOT_LEAVE_MESSAGES[round_.state])
+    return None if round_ is None else (round_, service.explain_blocked_leave(round_, current_actor().at))
 
 
 def refresh_digest_fields(

@@ -34,9 +34,12 @@ from portal.signoffs.offline.queries import (
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.labels import summarize_receipt
+from portal.signoffs.schedule.earlier_lists import provide_list
 from portal.signoffs.schedule.entries import list_entries
+from portal.works.fields.work import WorkRow
 from tests.conftest import make_actor
 from tests.members.conftest import make_person
+from tests.sending.test_sign_on import read_emails
 from tests.signoffs.offline.test_validation import PDF
 from tests.signoffs.scenario import AT, CONSENTS, make_submission
 from tests.signoffs.test_races import run_concurrently
@@ -361,3 +364,12 @@ def test_offline_approval_of_joint_issuer_needs_public_name_and_prints_its_signe
     signoff = confirm(scenario, record_answer(scenario, consents=CONSENTS)).signoff
     assert describe_signer(signoff, scenario.round.frame, "UTC")["name"] == "Hanako Yamada"
     assert db.fetch(list_entries, scenario.round, signoff.at)[0].signer["name"] == "Hanako Yamada"
+
+
+@pytest.mark.parametrize("decision", ["approve", "abstain"])
+def test_notice_names_the_added_list_that_went_with_a_signature(voting, decision):
+    scope = {"campaign_id": voting.campaign_id, "member_id": voting.member_ids[0]}
+    added = db.run(provide_list, voting.staff, **scope, rows=[WorkRow("Sun"), WorkRow("Moon")])
+    voting.submissions = {added.member_id: added}
+    confirm(voting, record_answer(voting, decision=decision))
+    assert ("(2 works)" in " ".join(read_emails("signoffs/recorded")[0].split())) == (decision == "approve")

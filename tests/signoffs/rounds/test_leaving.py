@@ -6,8 +6,10 @@ import re
 import pytest
 
 from portal import db
+from portal.core.actor import system_actor
 from portal.core.errors import Conflict
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_due_rounds
 from tests.signoffs.views import test_voting
 from tests.signoffs.views.test_voting import SIGN, open_vote
 
@@ -100,3 +102,9 @@ def test_departed_member_keeps_text_answer_and_receipt_and_can_withdraw(site):
     assert "after the letter was given a reference number. The letter is unchanged" in site.get(
         signatory, f"{round_path}/sign"
     )
+
+
+def test_member_leaving_a_paused_round_is_not_told_to_decline(scenario):
+    close_due_rounds(system_actor(scenario.open(pause_at_deadline=True).deadline))
+    with pytest.raises(Conflict, match="Answers are not being accepted"):
+        leave(scenario)

@@ -1,6 +1,7 @@
 """A company reuses its list from an earlier case, and staff add a list for it."""
 
 import io
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
@@ -8,9 +9,11 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.core.actor import RequestGrant
 from portal.core.errors import Conflict, Forbidden
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.schedule.earlier_lists import find_earlier_list, provide_list
 from portal.works import service as works
 from portal.works.lists.service import reopen_list
@@ -114,10 +117,12 @@ def test_new_signer_cannot_read_earlier_list_until_staff_offer_it(site):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("role", ["replaced", "uploader", "other company", "strict"])
+@pytest.mark.parametrize("role", ["replaced", "uploader", "other company", "strict", "erased"])
 def test_only_current_signer_of_a_standard_case_reads_its_list(site, role):
     if role == "replaced":
         send_request(site.scenario, OTHER)
+    elif role == "erased":
+        db.run(erase_signer, site.scenario.staff, emails=[EMAIL], name="Erased", instead="x@erased.invalid")
     elif role == "uploader":
         send_request(site.scenario, OTHER, act=site.member(0), use_case=requests.request_works)
     elif role == "other company":
@@ -125,7 +130,7 @@ def test_only_current_signer_of_a_standard_case_reads_its_list(site, role):
     else:
         table = db.Base.metadata.tables["campaign"]
         db.run(lambda session, _act: session.execute(table.update().values(strict=True)), site.scenario.staff)
-    email = EMAIL if role in {"replaced", "strict"} else OTHER
+    email = EMAIL if role in {"replaced", "strict", "erased"} else OTHER
     start_next_case(site, email)
     assert_list_is_hidden(site, email)
 
@@ -138,7 +143,9 @@ def test_signing_without_list_is_chosen_once(site):
     assert get_answer(site) is None
     page.press("Confirm and sign", works_choice="none")
     assert get_answer(site).works == 0
-    assert "This is your receipt." in reach_choice(site).text
+    receipt = reach_choice(site).text
+    assert "This is your receipt." in receipt
+    assert "Request emailed" not in receipt  # It reached only the test inbox.
 
 
 @pytest.mark.integration
@@ -155,16 +162,27 @@ def test_earlier_list_is_updated_without_losing_the_answer(site):
     assert page.value("naming") == "unnamed"
 
 
-def test_reopened_list_is_not_offered(site):
+@pytest.mark.parametrize("is_returned", [False, True])
+def test_reopened_or_returned_list_is_not_offered(site, is_returned):
     elsewhere = scope(site) | {"campaign_id": "0" * 32}
     assert db.read(find_earlier_list, site.member(0), **elsewhere).submission == site.earlier
-    db.run(reopen_list, site.member(0), **scope(site))
+    if is_returned:
+        db.run(
+            works.return_submission,
+            site.scenario.staff,
+            **scope(site),
+            submission_id=site.earlier.id,
+            reason="Incomplete.",
+        )
+    else:
+        db.run(reopen_list, site.member(0), **scope(site))
     assert db.read(find_earlier_list, site.member(0), **elsewhere) is None
 
 
 def test_staff_upload_is_previewed_and_shown_before_signing(site):
     start_next_case(site)
     page = open_staff_page(site)
+    assert page.html.xpath("//nav[@class='within']//a[@aria-current]/text()") == ["Works"]
     invalid = page.press("Upload", file=(io.BytesIO(b"Title,Share\nSun,50%\nStar,lots"), "works.csv"))
     assert "1 row has errors." in invalid.press("Update preview", do="submit").text
     assert "no longer available" in invalid.press("Update preview", stored="gone").text
@@ -195,3 +213,12 @@ def test_marked_works_of_a_reused_list_are_shown_before_signing(site, monkeypatc
     assert get_answer(site) is None
     page.press("Confirm and sign")
     assert get_answer(site).works == 2
+
+
+def test_supporter_cannot_read_an_earlier_list(site):
+    (request,) = db.read(requests.list_requests, site.scenario.staff, round_id=site.scenario.round.id).values()
+    elsewhere = scope(site) | {"campaign_id": "0" * 32}
+    for is_supporter in (False, True):
+        grant = RequestGrant(request.id, None, elsewhere["campaign_id"], for_supporter=is_supporter)
+        earlier = db.read(find_earlier_list, replace(site.member(0), grant=grant), **elsewhere)
+        assert (earlier is None) == is_supporter
