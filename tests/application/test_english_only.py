@@ -5,6 +5,7 @@ import re
 from datetime import UTC, datetime
 from urllib.parse import urlsplit
 
+import lxml.html
 import pytest
 
 from portal.identity.mfa import totp
@@ -18,6 +19,7 @@ pytestmark = pytest.mark.integration
 JAPANESE = re.compile(r"[\u3040-\u30ff\u4e00-\u9fff]+")
 LANGUAGE_OPTION = re.compile(rb'<option[^>]* value="(?:ja|zh)[^>]*>[^<]*')
 """A list of languages names each in its own script."""
+UNFOLDED_JAPANESE_FIELDS = "//label[contains(@for, '_ja')][not(ancestor::details)]/@for"
 THEME_FONT = re.compile(r'typeface="[^"]*"')
 SKIPPED = ("/static/", "/api/", "/clauses")
 """The clause library is edited in both languages, and cites Japanese sources."""
@@ -34,7 +36,9 @@ def open_page(installation, url):
 
 
 def set_up(installation):
-    page = open_page(installation, installation.print_setup_link().path).press(
+    page = open_page(installation, installation.print_setup_link().path)
+    assert page.value("timezone") == "UTC"
+    page = page.press(
         "Create portal",
         name="Sam Lee",
         email="sam@guild.example",
@@ -73,6 +77,9 @@ def sign(installation):
 def read_site(page, *starts):
     """Return the text of the pages and downloads that can be reached, by URL."""
     responses = crawl(page.client, [page.path, *starts], alike_pages=1, skipped_prefixes=SKIPPED).answers
+    for url, response in responses.items():
+        if response.mimetype == "text/html" and url.startswith(("/campaigns/", "/members/")):
+            assert lxml.html.fromstring(response.text).xpath(UNFOLDED_JAPANESE_FIELDS) == [], url
     return {
         url: THEME_FONT.sub("", extract_text(LANGUAGE_OPTION.sub(b"", response.data)))
         for url, response in responses.items()

@@ -24,9 +24,8 @@ def setup(token: str) -> ResponseReturnValue:
     act = current_actor()
     resolve_link_token(act, members.check_setup_link, token)
     settings = current_settings()
-    form = SetupForm(
-        language=current_language(), timezone=None if settings.is_timezone_fixed else settings.timezone
-    )
+    zone = settings.timezone if current_language() == "ja" or request.method == "POST" else "UTC"
+    form = SetupForm(language=current_language(), timezone=None if settings.is_timezone_fixed else zone)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict):
             answers = form.to_answers(settings.timezone)

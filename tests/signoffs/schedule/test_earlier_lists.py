@@ -216,7 +216,9 @@ def test_marked_works_of_a_reused_list_are_shown_before_signing(site, monkeypatc
 
 
 def test_supporter_cannot_read_an_earlier_list(site):
-    (request,) = db.read(requests.list_requests, site.scenario.staff, round_id=site.scenario.round.id).values()
+    (request,) = db.read(
+        requests.list_requests, site.scenario.staff, round_id=site.scenario.round.id
+    ).values()
     elsewhere = scope(site) | {"campaign_id": "0" * 32}
     for is_supporter in (False, True):
         grant = RequestGrant(request.id, None, elsewhere["campaign_id"], for_supporter=is_supporter)
