@@ -13,7 +13,7 @@ from portal.core.permissions import Role
 from portal.evidence import service as evidence
 from portal.letters.issuance import approval
 from tests.lib.pdf.poppler import extract_pdf_text
-from tests.sending.test_link_stages import YAMADA, Visitor, circulate, execute, letter  # noqa: F401 - a fixture
+from tests.sending.link_visitor import YAMADA, Visitor, circulate, execute, letter  # noqa: F401 - a fixture
 from tests.signoffs.requests.helpers import configure
 
 pytestmark = pytest.mark.integration

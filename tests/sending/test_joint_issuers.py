@@ -9,53 +9,28 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, ValidationError
 from portal.drafting.imports.reader import import_text
-from portal.letters.issuance.snapshot import build_round_record
 from portal.members import service as members
 from portal.sending import service as sending
 from portal.signoffs import consents
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.entry import parse_latin_name, wants_latin_name
 from portal.signoffs.preconditions import get_current_digests, validate_answer_content
-from portal.signoffs.rounds import closing
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.supporters import accept_as_member
 from portal.works.forms import WorkForm
+from tests.sending import signatories
 from tests.sending.conftest import LETTER
-from tests.sending.test_link_stages import JANE, YAMADA, Visitor, read_mail, revise
+from tests.sending.signatories import list_choices, list_signatories, sign
+from tests.sending.test_link_stages import JANE, YAMADA, read_mail, revise
 from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
 from tests.sending.test_terms import list_rounds, reopen_review
 from tests.signoffs.rounds.test_opening import read_review_form
 from tests.signoffs.scenario import make_answer
-from tests.support.sessions import restore_step_up
+
+visit = signatories.visit  # the fixture
 
 AOZORA = "new-青空"
 AGREED = {"text": True, "mandate": True, "corrections": True}
-
-
-@pytest.fixture
-def visit(app):
-    """Return a function that opens the last link sent to an address, in English."""
-
-    def open_link(address=JANE):
-        visitor = Visitor(app, address)
-        with visitor.client.session_transaction() as cookie:
-            cookie["language"] = "en"
-        return visitor.open(visitor.link)
-
-    restore_step_up(app)
-    return open_link
-
-
-def sign(visitor, **fields):
-    return visitor.press("Approve and sign", **{"title": "Counsel"} | fields).enter_code("Confirm and sign")
-
-
-def list_signatories(app, office):
-    def build(session, act, round_id):
-        frozen = closing.preview_issuance(session, act, round_id=round_id)
-        return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])[0]
-
-    return db.read(build, office.staff, list_rounds(office)[0].id)["signatories"]["named"]
 
 
 def validate(office, view, answer):
@@ -64,11 +39,6 @@ def validate(office, view, answer):
         return validate_answer_content(session, view, approve, answer, "", None)[0]
 
     return db.read(check, office.staff)
-
-
-def list_choices(visitor, name, state=""):
-    """Return the values of the inputs called *name*. *state* is an XPath filter such as ``[@checked]``."""
-    return visitor.page.xpath(f"//input[@name='{name}']{state}/@value")
 
 
 def set_addressee(office, names):

@@ -1,123 +1,32 @@
 """A personal link follows its letter from comments to the end of the vote."""
 
-import io
 import re
 from dataclasses import replace
 from datetime import timedelta
 
-import lxml.html
 import pytest
 import sqlalchemy as sa
 import time_machine
 
 from portal import db
-from portal._deprecated.signers import parse_signers
 from portal.campaigns import service as campaigns
 from portal.core.errors import StepUpRequiredError
-from portal.drafting.imports.reader import import_text
-from portal.notifications import delivery, mailer
-from portal.notifications.models import Message
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
-from tests.application.html_checks import ValidatingClient
-from tests.sending.conftest import LETTER, LINES
-from tests.signoffs.requests.helpers import anonymous_actor, configure
-from tests.support.sessions import restore_step_up
-from tests.support.signing import read_submission
+from tests.sending import link_visitor
+from tests.sending.conftest import LINES
+from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, find_last, read_mail, revise
+from tests.signoffs.requests.helpers import configure
 
-JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
-
-
-def read_mail(address):
-    """Return the subject and text of each queued email to the address, oldest first."""
-    query = sa.select(Message).where(Message.recipient == address, Message.state == "queued")
-    mail, texts = mailer.get_mailer(), []
-    for row in db.read(
-        lambda session, _act: session.scalars(query.order_by(Message.id)).all(), anonymous_actor()
-    ):
-        values = {**row.context, **(mail.decrypt(row.secret) if row.secret else {})}
-        texts.append("\n".join(delivery.render_email(row.template, row.language, values, mail)))
-    return texts
-
-
-def find_last(address, pattern):
-    return re.findall(pattern, "\n".join(read_mail(address)))[-1]
-
-
-class Visitor:
-    """A new browser, and the last link that was emailed to the address."""
-
-    def __init__(self, app, address=JANE):
-        self.client, self.address = ValidatingClient(app, use_cookies=True), address
-        self.link = find_last(address, r"/sign/[\w-]+")
-        self.open(self.link)
-
-    def _show(self, response):
-        self.status, self.path = response.status_code, response.request.path
-        self.page = lxml.html.fromstring(response.text)
-        self.text = " ".join(self.page.xpath("//main")[0].text_content().split())
-        return self
-
-    def open(self, path):
-        return self._show(self.client.get(path, follow_redirects=True))
-
-    def follow(self, label):
-        return self.open(self.page.xpath("//main//a[normalize-space()=$label]/@href", label=label)[0])
-
-    def press(self, label, **fields):
-        button, *_ = self.page.xpath("//main//button[contains(., $label)]", label=label)
-        action, values = read_submission(button)
-        return self._show(self.client.post(action or self.path, data=values | fields, follow_redirects=True))
-
-    def enter_code(self, label="Continue"):
-        return self.press(label, email_code=find_last(self.address, r"(?m)^\s*(\d{6})\s*$"))
-
-    def start_session(self):
-        token = self.page.xpath("//input[@name='csrf_token']/@value")[0]
-        self._show(self.client.post(self.link, data={"csrf_token": token, "task": "view"}))
-        return self.enter_code()
-
-    def sign(self):
-        return self.press("Approve and sign", title="Counsel").enter_code("Confirm and sign")
-
-    def upload(self):
-        file = io.BytesIO(b"Title\nCloud Station\nPaper Moon"), "works.csv"
-        return self.press("Upload", file=file).press("Submit this list")
-
-
-@pytest.fixture
-def letter(app, office):
-    """Return the `Office`, with a letter that collects works lists and with step-up checks enabled."""
-    imported = import_text(LETTER, markdown=True)
-    addressee = {"names": {"en": "Ministry"}}
-    office.letter = db.run(
-        sending.create_letter, office.staff, addressee=addressee, imported=imported, collects_works=True
-    )
-    restore_step_up(app)
-    return office
-
-
-def circulate(office, lines=LINES, **changes):
-    arguments = {"message": "Thoughts?", "deadline": office.staff.at + timedelta(days=3), **changes}
-    signers = parse_signers(lines)[0]
-    db.run(sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=signers, **arguments)
-
-
-def revise(office, **changes):
-    office.edit("keep the fees", "cut the fees")
-    return office.send(note="The board asked for more.", **changes)
+letter = link_visitor.letter  # the fixture
 
 
 def manage(office, use_case, **arguments):
     """Run *use_case* as staff for Acme’s signature request."""
     member_id = office.members["Acme, Inc."]
     return db.run(use_case, office.staff, letter_id=office.letter.id, member_id=member_id, **arguments)
-
-
-def execute(statement):
-    db.run(lambda session, _act: session.execute(statement).close(), anonymous_actor())
 
 
 def go_to_stage(app, office, stage):

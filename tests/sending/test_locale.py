@@ -11,7 +11,7 @@ from portal.members.names import sort_members
 from portal.members.registry.importer import import_members, plan_import
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
-from tests.sending.test_pages import open_review, press, site  # noqa: F401 - site is a fixture
+from tests.sending.review_page import open_review, press, site  # noqa: F401 - site is a fixture
 
 
 @pytest.mark.parametrize(

@@ -23,10 +23,10 @@ from portal.signoffs.requests.history import get_current_signers
 from portal.signoffs.requests.privacy import erase_signer
 from tests.drafting.letters import FINISHED
 from tests.sending.conftest import LETTER
-from tests.sending.test_link_stages import JANE, YAMADA, Visitor
-from tests.sending.test_pages import press
-from tests.sending.test_parts_page import NEW, Secretary
-from tests.signoffs.views.test_voting import Site
+from tests.sending.link_visitor import JANE, YAMADA, Visitor
+from tests.sending.review_page import press
+from tests.sending.secretary import NEW, Secretary
+from tests.signoffs.views.site import Site
 from tests.support.locks import record_locks
 
 BOB = "bob@acme.example"

@@ -13,32 +13,13 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
 from portal.sending.signers import MAX_SIGNERS
-from tests.application.html_checks import ValidatingClient
 from tests.drafting.letters import FINISHED
+from tests.sending import review_page
 from tests.sending.conftest import LETTER, LINES
+from tests.sending.review_page import open_review, press
 from tests.signoffs.rounds.test_opening import read_review_form
-from tests.signoffs.views.test_voting import Site
 
-
-@pytest.fixture
-def site(app, office):
-    app.test_client_class = ValidatingClient
-    return Site(app, office)
-
-
-def press(site, page, status, **fields):
-    """Submit the Review page's form, and return the redirect location or the response text."""
-    path = re.search(r'action="(/drafts/\w+/review)"', page)[1]
-    response = site.client(site.scenario.staff).post(path, data={**read_review_form(page), **fields})
-    assert response.status_code == status, response.text[:6000]
-    return response.location or response.text
-
-
-def open_review(site):
-    staff = site.scenario.staff
-    return site.get(
-        staff, site.post(staff, f"/drafts/{site.scenario.letter.id}/signers", lines=LINES).location
-    )
+site = review_page.site  # the fixture
 
 
 def test_letter_is_sent_through_letter_signers_and_review_pages(site, office):

@@ -8,8 +8,6 @@ import pytest
 from PIL import Image
 
 from portal import db
-from portal.campaigns import service as campaigns
-from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.images import prepare_image
 from portal.drafting.imports.reader import ImportedLetter, import_text
@@ -20,41 +18,10 @@ from portal.drafting.text.plain_text import ParsedText
 from portal.members import service as members
 from portal.sending import service as sending
 from portal.sending.addressees import detect_addressee
-from tests.application.html_checks import read_text_areas
 from tests.drafting.letters import FINISHED
 from tests.sending.conftest import LETTER
+from tests.sending.secretary import NEW, Secretary
 from tests.sending.test_pages import site  # noqa: F401  # a fixture
-from tests.upgrade.client import FormParser
-
-NEW = "/letters/new"
-
-
-class Secretary:
-    """Submits the main form of the current page, as a browser without JavaScript would."""
-
-    def __init__(self, site):  # noqa: F811  # the fixture's value
-        self.client, self.staff = site.client(site.scenario.staff), site.scenario.staff
-
-    def start(self, status=200, path=NEW, **fields):
-        self.path, self.page = path, self.client.get(path).text
-        return self.submit(status, **fields)
-
-    @property
-    def fields(self):
-        forms = FormParser(self.page[self.page.index("<main") :]).forms
-        return {name: values[0] for name, values in forms[0]["defaults"].items()} | read_text_areas(self.page)
-
-    def submit(self, status=303, **fields):
-        self.response = self.client.post(self.path, data=self.fields | fields)
-        assert self.response.status_code == status, self.response.text[-6000:]
-        self.page = self.response.text
-        return self
-
-    def read_letter(self):
-        """Return the addressee and source of the letter that was just created."""
-        letter = db.read(drafting.get_letter, self.staff, letter_id=self.response.location.split("/")[2])
-        copy = db.read(working_copy.get_working_copy, self.staff, letter_id=letter.id)
-        return db.read(campaigns.get_campaign, self.staff, letter.campaign_id).addressee, copy["en"].text
 
 
 @pytest.fixture

@@ -23,10 +23,10 @@ from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import SPECIMENS
 from portal.signoffs.rounds import closing
 from tests.lib.pdf.poppler import extract_pdf_text
-from tests.sending import test_sign_on as sign_on
-from tests.sending.test_joint_issuers import list_choices, list_signatories, sign, visit  # noqa: F401 - a fixture
-from tests.sending.test_link_stages import JANE, read_mail, revise
-from tests.sending.test_pages import site  # noqa: F401 - a fixture
+from tests.sending import sign_on_visitor as sign_on
+from tests.sending.link_visitor import JANE, read_mail, revise
+from tests.sending.review_page import site  # noqa: F401 - a fixture
+from tests.sending.signatories import list_choices, list_signatories, sign, visit  # noqa: F401 - a fixture
 
 SIGNERS = LetterOptions(signatories=SignatoryStyle.signers)
 FRAME = {"presentation": {"signatories": "signers"}}

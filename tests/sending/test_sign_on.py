@@ -1,7 +1,6 @@
 """A visitor's path through a sign-on link, and the rules against its abuse."""
 
 import io
-import re
 from dataclasses import replace
 from datetime import timedelta
 
@@ -15,8 +14,6 @@ from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.actor import system_actor
 from portal.dashboard.signers import list_signers
 from portal.identity import rate_limits
-from portal.notifications import delivery, mailer
-from portal.notifications.models import Message
 from portal.privacy import erasure
 from portal.privacy.purge import has_expired_data, purge_expired_data
 from portal.sending.sign_on import requests, review
@@ -29,63 +26,12 @@ from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.sign_on.models import SignOnRequest
 from portal.signoffs.supporters import list_supporters
 from tests.application.html_checks import ValidatingClient
-from tests.signoffs.requests.helpers import anonymous_actor
+from tests.sending.sign_on_visitor import DETAILS, Visitor, open_link, read_emails
 from tests.signoffs.views.browsing import Page
-
-DETAILS = {
-    "organisation": "Tide & <Quay> Trust",
-    "location": "Wellington",
-    "name": "Mere Parata",
-    "title": "Harbourmaster",
-    "email": "mere@tide.example",
-}
-
-
-class Visitor:
-    """An anonymous browser that has opened a sign-on link."""
-
-    def __init__(self, app, path, address="192.0.2.1"):
-        self.client = app.test_client()
-        self.client.environ_base["REMOTE_ADDR"] = address
-        self.response = self.client.get(path)
-
-    def submit(self, status=200, **fields):
-        """Submit the current page's form, follow any redirect and return the page."""
-        form = lxml.html.fromstring(self.response.text).xpath("//form[starts-with(@action, '/sign-on/')]")[0]
-        data = {**dict(form.form_values()), **fields}
-        self.response = self.client.post(form.action, data=data, follow_redirects=True)
-        assert self.response.status_code == status, self.response.text[-4000:]
-        return self.response.text
-
-    def ask(self, status=200, **changes):
-        """Submit a request to sign, with `DETAILS` as the defaults."""
-        return self.submit(status, **{**DETAILS, "naming": "public", **changes})
-
-    def confirm(self, status=200):
-        return self.submit(status, email_code=re.search(r"\b\d{6}\b", read_emails("signoffs/code")[-1])[0])
-
-
-def read_emails(template):
-    """Return the subject and text of each queued email of this kind, oldest first."""
-    query = sa.select(Message.context, Message.secret).where(Message.template == template)
-    rows = db.read(
-        lambda session, _act: session.execute(query.order_by(Message.created_at, Message.id)).all(),
-        anonymous_actor(),
-    )
-    sender = mailer.get_mailer()
-    contexts = ({**context, **(sender.decrypt(secret) if secret else {})} for context, secret in rows)
-    return ["\n".join(delivery.render_email(template, "en", context, sender)[:2]) for context in contexts]
 
 
 def list_states(office):
     return sorted(office.column("SELECT state FROM sign_on_request"))
-
-
-def open_link(office, **options):
-    office.send(**options)
-    return db.run(
-        links.open_link, office.staff, letter_id=office.letter.id, eligibility="Open to ports."
-    ).path
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.extension import restrict_visibility
+from tests.sending.sent_rounds import list_rounds
 from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
 from tests.signoffs.rounds.test_opening import read_review_form
 
@@ -20,10 +21,6 @@ CUSTOM = {
     "rule.1.kind": "must_include",
     "rule.1.members": "new-青空",
 }
-
-
-def list_rounds(office):
-    return db.read(lambda session, _act: signoffs.list_letter_rounds(session, office.letter.id), office.staff)
 
 
 def reopen_review(site):  # noqa: F811

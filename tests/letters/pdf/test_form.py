@@ -6,8 +6,7 @@ import subprocess
 import pytest
 from PIL import Image
 
-from portal.drafting.text.plain_text import parse_source
-from portal.letters.pdf.letter import render_letter_pdf, render_text_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.v5.body import layout_signed_text
 from portal.letters.pdf.v5.opening import list_addressee_lines
@@ -15,44 +14,14 @@ from portal.letters.pdf.v5.text import TextLayout
 from portal.lib.pdf.images import describe_image, read_image
 from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import DrawingBlock
-from tests.lib.pdf.examples import make_sample_letter
-from tests.lib.pdf.poppler import extract_pdf_pages, strip_whitespace
-
-RECORD, SCHEDULE = make_sample_letter(languages=("en", "ja"))
-OFFICER = {
-    "names": {"en": "Aoi Mori", "ja": "森 葵"},
-    "title": {"en": "Chair", "ja": "理事長"},
-    "at": "2026-11-19T20:00:00Z",
-    "digest": "sha256:" + "ab" * 32,
-}
-
-
-def make_record(language="en", text="Text.", first="", last="", **more):
-    """Return a record in one language. *first* is the salutation and *last* the closing."""
-    sections = [section.as_json() for section in parse_source(f"# Subject\n\n{text}").sections]
-    if first:
-        sections[0]["blocks"].insert(0, {"id": "first", "kind": "salutation", "text": first})
-    if last:
-        sections[-1]["blocks"].append({"id": "last", "kind": "closing", "text": last})
-    fields = {"languages": [language], "prevails": language, "sections": {language: sections}}
-    return {**RECORD, **fields, "countersignatures": [OFFICER], **more}
+from tests.letters.pdf.form_records import OFFICER, RECORD, SCHEDULE, assert_in_order, make_record, read_pages
+from tests.lib.pdf.poppler import strip_whitespace
 
 
 def make_png(colour):
     out = io.BytesIO()
     Image.new("RGB", (90, 30), colour).save(out, "PNG")
     return out.getvalue()
-
-
-def read_pages(record, pictures=()):
-    return [strip_whitespace(page) for page in extract_pdf_pages(render_text_pdf(record, pictures), "-raw")]
-
-
-def assert_in_order(text, *parts):
-    offset = 0
-    for part in map(strip_whitespace, parts):
-        assert part in text[offset:], part
-        offset = text.index(part, offset) + len(part)
 
 
 @pytest.mark.parametrize(

@@ -19,8 +19,8 @@ from portal.notifications.outbox import ATTACHMENTS_KEY
 from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_letter
 from tests.signoffs.requests.helpers import EMAIL
-from tests.signoffs.rounds.test_progress import list_mail
 from tests.signoffs.scenario import start_of_minute
+from tests.support.queued_mail import list_mail
 
 NOTICE = "only after it has been delivered or published"
 

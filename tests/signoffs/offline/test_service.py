@@ -39,7 +39,7 @@ from portal.signoffs.schedule.entries import list_entries
 from portal.works.fields.work import WorkRow
 from tests.conftest import make_actor
 from tests.members.conftest import make_person
-from tests.sending.test_sign_on import read_emails
+from tests.sending.sign_on_visitor import read_emails
 from tests.signoffs.offline.test_validation import PDF
 from tests.signoffs.scenario import AT, CONSENTS, make_submission
 from tests.signoffs.test_races import run_concurrently

@@ -15,6 +15,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.shortfall import ApprovalShortfall
+from tests.signoffs.rounds.review_form import read_review_form
 from tests.signoffs.scenario import AT, DEADLINE, make_submission
 from tests.signoffs.test_countersign import enable_separation_of_duties
 from tests.signoffs.views.test_voting import Site, read_preview_digests, site  # noqa: F401 - a fixture
@@ -245,27 +246,6 @@ def test_round_preview_needs_permission_and_valid_rule(scenario):
 def path(site):  # noqa: F811
     """Return the path of the page that opens a round."""
     return f"/drafts/{site.scenario.letter_id}/rounds/new"
-
-
-def read_review_form(page):
-    """Return the fields that a browser would submit from the page's form, excluding buttons."""
-    form = re.search(r'<form method="post" action="/drafts/.*?</form>', page, re.DOTALL).group()
-    fields = {}
-
-    def add(name, value):
-        fields.setdefault(name, []).append(value)
-
-    for tag in re.findall(r"<input[^>]*>", form):
-        attributes = dict(re.findall(r'([\w-]+)="([^"]*)"', tag))
-        if attributes.get("type") == "submit" or "name" not in attributes:
-            continue
-        if attributes.get("type") not in {"checkbox", "radio"} or re.search(r"\schecked\b", tag):
-            add(attributes["name"], attributes.get("value", ""))
-    for name, inner in re.findall(r'<select[^>]*name="([^"]*)"[^>]*>(.*?)</select>', form, re.DOTALL):
-        first_option = re.search(r'<option (?:selected )?value="([^"]*)"(?: selected)?[^>]*>', inner)
-        selected = re.search(r'value="([^"]*)" selected|selected value="([^"]*)"', inner)
-        add(name, next(filter(None, selected.groups())) if selected else first_option.group(1))
-    return fields
 
 
 def press(site, page, status=200, **more):  # noqa: F811

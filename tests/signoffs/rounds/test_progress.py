@@ -3,7 +3,6 @@
 from datetime import timedelta
 
 import pytest
-import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
@@ -14,6 +13,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import progress, reminders
 from portal.signoffs.sign_on import links
 from tests.signoffs.scenario import AT
+from tests.support.queued_mail import list_mail
 
 MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "by": "members"}
 OUTSIDER = "counsel@company-2.example"
@@ -38,14 +38,6 @@ def run_worker(scenario):
     progress.report_milestones(act)
     signoffs.close_due_rounds(act)
     return scenario.now().state
-
-
-def list_mail(template):
-    """Return the (recipient, context) of each queued email with this template."""
-    table = db.Base.metadata.tables["message"]
-    query = sa.select(table.c.recipient, table.c.context).where(table.c.template == template)
-    with db.get_database().readers() as session:
-        return session.execute(query).all()
 
 
 def test_round_stays_open_while_its_sign_on_link_is_open(scenario):

@@ -22,8 +22,8 @@ from tests.identity.pages import small_app
 from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.signoffs.views.browsing import Page, open_link, sign
-from tests.signoffs.views.test_signing_page import set_invited
-from tests.signoffs.views.test_voting import Site
+from tests.signoffs.views.participants import set_invited
+from tests.signoffs.views.site import Site
 
 OTHER = "successor@company.example"
 ROWS = [works.WorkRow("Moon"), works.WorkRow("Secret Sequel", consent=works.WorkListing.withheld)]

@@ -8,13 +8,13 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.campaigns.models import Participation, ParticipationState
 from portal.signoffs import service as signoffs
 from portal.works import service as works
 from portal.works.service import get_latest_submission
 from tests.faults.clients import hidden_fields
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.views import test_voting
+from tests.signoffs.views.participants import set_invited
 from tests.signoffs.views.test_voting import SIGN, open_vote
 
 site = test_voting.site  # the fixture
@@ -28,13 +28,6 @@ def read_defaults(page):
 
 def get_answer(site, round_id, n=0):
     return db.read(signoffs.get_ballot, site.member(n), round_id=round_id).stands
-
-
-def set_invited(site, n=0):
-    update = sa.update(Participation).where(Participation.member_id == site.scenario.member_ids[n])
-    db.run(
-        lambda s, _a: s.execute(update.values(state=ParticipationState.invited)).close(), site.scenario.staff
-    )
 
 
 def has_joined(site, n=0):

@@ -1,0 +1,31 @@
+"""Reach and submit the Review page."""
+
+import re
+
+import pytest
+
+from tests.application.html_checks import ValidatingClient
+from tests.sending.conftest import LINES
+from tests.signoffs.rounds.review_form import read_review_form
+from tests.signoffs.views.site import Site
+
+
+@pytest.fixture
+def site(app, office):
+    app.test_client_class = ValidatingClient
+    return Site(app, office)
+
+
+def press(site, page, status, **fields):
+    """Submit the Review page's form, and return the redirect location or the response text."""
+    path = re.search(r'action="(/drafts/\w+/review)"', page)[1]
+    response = site.client(site.scenario.staff).post(path, data={**read_review_form(page), **fields})
+    assert response.status_code == status, response.text[:6000]
+    return response.location or response.text
+
+
+def open_review(site):
+    staff = site.scenario.staff
+    return site.get(
+        staff, site.post(staff, f"/drafts/{site.scenario.letter.id}/signers", lines=LINES).location
+    )

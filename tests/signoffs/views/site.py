@@ -1,0 +1,39 @@
+"""An application with a client for each user of a scenario."""
+
+import re
+
+from tests.support.sessions import client_for
+
+
+class Site:
+    """The application and a scenario, with one test client per user."""
+
+    def __init__(self, app, scenario):
+        self.app, self.scenario, self.clients = app, scenario, {}
+
+    def client(self, act):
+        """Return a client that is signed in as the actor's user, with a recent step-up."""
+        if act.person_id not in self.clients:
+            self.clients[act.person_id] = client_for(self.app, act.person_id)
+        return self.clients[act.person_id]
+
+    def get(self, act, path, status=200):
+        response = self.client(act).get(path)
+        assert response.status_code == status, response.get_data(as_text=True)[:3000]
+        return response.get_data(as_text=True)
+
+    def post(self, act, path, status=303, *, page=None, **data):
+        """POST with the token of *page* (default: the same path), and its hidden fields."""
+        html = self.client(act).get(page or path).get_data(as_text=True)
+        fields = {}
+        for tag in re.findall(r"<input[^>]*type=\"hidden\"[^>]*>", html):
+            name, value = re.search(r'name="([^"]*)"', tag), re.search(r'value="([^"]*)"', tag)
+            if name and name.group(1) != "next":
+                fields[name.group(1)] = value.group(1) if value else ""
+        response = self.client(act).post(path, data={**fields, **data})
+        assert response.status_code == status, response.get_data(as_text=True)[:4000]
+        return response
+
+    def member(self, n):
+        """Return the actor of member *n*'s signatory."""
+        return self.scenario.signatories[self.scenario.member_ids[n]]
