@@ -16,6 +16,7 @@ from portal.notifications import outbox
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import tokens
+from portal.signoffs.requests.privacy import list_requested_people
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 from portal.signoffs.rounds.frame import get_assurance, list_issuer_ids
 
@@ -58,17 +59,29 @@ def notify_company(
     member_id: str,
     about: str,
     context: Mapping[str, Any],
-) -> None:
-    """Queue an email to all of a member's users, its requested signer and its contact address."""
-    recipients = list(list_round_recipients(session, round_.id, [member_id]).get(member_id, ()))
+    roles: tuple[Role, ...] = (),
+    copy_contact: bool = True,
+) -> bool:
+    """Email a member's current signer and its users, limited to *roles*. Return False if there is nobody.
+
+    Without *copy_contact*, the contact address is only a last resort. It is never used if it was ever sent a
+    request for the member, because that person may have been replaced.
+    """
+    recipients = list(list_round_recipients(session, round_.id, [member_id], *roles).get(member_id, ()))
     member = members.load_member(session, member_id)
-    if member.contact_email and all(
-        address_key(recipient.email) != address_key(member.contact_email) for recipient in recipients
+    known = {address_key(person.email) for person in list_requested_people(session, [member_id])}
+    known |= {address_key(recipient.email) for recipient in recipients}
+    if (
+        (copy_contact or not recipients)
+        and member.contact_email
+        and address_key(member.contact_email) not in known
     ):
         language = members.get_association(session).language
         recipients.append(RequestedSigner(_CONTACT_ID, member.contact_email, language, "", member.names))
     for recipient in recipients:
-        _queue(session, act, f"{template}:{about}:{recipient.id}", recipient, round_, context)
+        values = {**context, "is_contact": recipient.id == _CONTACT_ID}
+        _queue(session, act, f"{template}:{about}:{recipient.id}", recipient, round_, values)
+    return bool(recipients)
 
 
 def notify_staff(

@@ -27,9 +27,13 @@ from portal.web.forms import Form, StepUpForm, validate_year
 from portal.web.jinja.filters import get_user_timezone
 
 
-class OfflineSourceForm(Form):
+class OfflineSourceForm(StepUpForm):
     """Who answered outside the portal, how and when, with the evidence."""
 
+    permission = Permission.answer_confirm
+
+    confirm = BooleanField()
+    """Set by the button that also confirms the answer. Only that needs step-up authentication."""
     key = HiddenField()
     name = StringField(_l("Company representative"), [InputRequired(), Length(max=MAX_NAME)])
     office = StringField(_l("Representative’s job title"), [InputRequired(), Length(max=MAX_NAME)])

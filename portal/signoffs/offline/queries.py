@@ -147,6 +147,28 @@ def to_offline_view(session: Session, row: OfflineAnswer) -> OfflineAnswerView:
     )
 
 
+@db.cached_query
+def _list_undecided(session: Session, round_id: str) -> tuple[OfflineAnswer, ...]:
+    is_decided = sa.exists().where(OfflineAnswerOutcome.heard_id == OfflineAnswer.id)
+    query = sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, ~is_decided)
+    return tuple(session.scalars(query.order_by(OfflineAnswer.id)))
+
+
+def list_unconfirmed_answers(session: Session, act: Actor, *, round_: RoundView) -> list[OfflineAnswerView]:
+    """Return the answers that were recorded but do not count, for staff, until the letter is numbered.
+
+    Withdrawals are left out, and so is a record for a company that has since answered in the portal.
+    """
+    if not act.is_staff or get_removal_error(round_) is not None:
+        return []
+    latest = tally.get_latest_answers(session, round_.id)
+    return [
+        to_offline_view(session, row)
+        for row in _list_undecided(session, round_.id)
+        if "withdraws" not in row.content and (row.member_id not in latest or latest[row.member_id].recorded)
+    ]
+
+
 @dataclass(frozen=True)
 class PendingWithdrawal:
     """An unconfirmed offline withdrawal. ``id`` is that of the offline answer."""
@@ -158,10 +180,8 @@ class PendingWithdrawal:
 
 def list_pending_withdrawals(session: Session, round_id: str) -> tuple[PendingWithdrawal, ...]:
     """Return the unconfirmed withdrawals of approvals that are still current, oldest first."""
-    is_decided = sa.exists().where(OfflineAnswerOutcome.heard_id == OfflineAnswer.id)
-    query = sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, ~is_decided)
     pending = []
-    for row in session.scalars(query.order_by(OfflineAnswer.id)).all():
+    for row in _list_undecided(session, round_id):
         if approval_id := row.content.get("withdraws"):
             latest = tally.list_signoff_history(session, round_id, row.member_id)[-1]
             if latest.id == approval_id:

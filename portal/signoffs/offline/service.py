@@ -255,6 +255,24 @@ def confirm_offline_answer(session: Session, act: Actor, *, heard_id: str, shown
     `Conflict` if the round has ended, the answer was rejected or the member has since answered directly.
     """
     require_permission(act, Permission.answer_confirm, about=step_up_binding(heard_id, shown))
+    return _confirm(session, act, heard_id, shown)
+
+
+def record_confirmed_answer(
+    session: Session, act: Actor, *, round_id: str, member_id: str, **answer: Any
+) -> ReceiptView:
+    """Record and confirm an answer in one step. The arguments are those of `record_offline_answer`.
+
+    Raises `Forbidden` if a colleague must confirm it.
+    """
+    require_permission(act, Permission.answer_confirm, about=step_up_binding(round_id, member_id))
+    view = record_offline_answer(session, act, round_id=round_id, member_id=member_id, **answer)
+    if needs_second_person(session, act, session.get_one(Round, round_id).frame, Permission.answer_confirm):
+        raise Forbidden(msg("You cannot confirm an answer that you recorded. Ask a colleague."))
+    return _confirm(session, act, view.id, view.digest)
+
+
+def _confirm(session: Session, act: Actor, heard_id: str, shown: str) -> ReceiptView:
     row, _answer, view = _lock_offline_answer(session, heard_id, shown)
     if view.state == "returned":
         raise Conflict(msg("This answer was sent back. Record it again."))

@@ -96,6 +96,7 @@ def notify_recorded(
         member_id=signoff.member_id,
         about=signoff.id,
         context={"signoff_id": signoff.id, "heard": dict(heard), "is_open": round_.accepts_answers(act.at)},
+        copy_contact=False,
     )
     emails.notify_staff(
         session,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+from typing import Any
 
 from flask import render_template, send_file
 from flask.typing import ResponseReturnValue
@@ -18,6 +19,7 @@ from portal.drafting.service import order_languages
 from portal.members.forms.authority import read_evidence_uploads
 from portal.signoffs import service, tally
 from portal.signoffs.answers.history import get_earlier_consents
+from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.forms.answers import restrict_consent_choices
 from portal.signoffs.forms.offline import (
     ConfirmOfflineAnswerForm,
@@ -27,9 +29,11 @@ from portal.signoffs.forms.offline import (
 )
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.queries import (
+    OfflineAnswerView,
     get_offline_answer,
     get_offline_evidence_file,
     list_offline_answers,
+    list_unconfirmed_answers,
 )
 from portal.signoffs.offline.validation import CHANNEL_LABELS, Channel
 from portal.signoffs.offline.withdrawals import get_withdrawable_approval
@@ -46,6 +50,11 @@ from portal.web.responses import flash_and_redirect
 def by_which_way(channel: str) -> str:
     """Return the label of an offline answer's channel in the user's language."""
     return CHANNEL_LABELS[Channel(channel)].render(current_language())
+
+
+@bp.app_template_global("unconfirmed_answers")
+def _list_unconfirmed(round_: RoundView) -> list[OfflineAnswerView]:
+    return db.read(list_unconfirmed_answers, current_actor(), round_=round_)
 
 
 @route(bp, "/rounds/<round_id>/heard", Permission.answer_record)
@@ -115,20 +124,26 @@ def _submit(
     form: OfflineAnswerForm | OfflineWithdrawalForm, round_id: str, member_id: str
 ) -> ResponseReturnValue | None:
     """Record a submitted form and return the redirect, or else leave any errors on the form."""
-    if form.validate_on_submit():
+    if form.bind_to(round_id, member_id).validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-            answer = db.run(
-                offline.record_offline_answer,
-                current_actor(),
-                round_id=round_id,
-                member_id=member_id,
+            entry: dict[str, Any] = {
+                "round_id": round_id,
+                "member_id": member_id,
                 **form.answer_arguments,
-                uploads=read_evidence_uploads(form.files),
-                files=current_installation().files,
-            )
+                "uploads": read_evidence_uploads(form.files),
+                "files": current_installation().files,
+            }
+            if form.confirm.data:
+                return _show_receipt(db.run(offline.record_confirmed_answer, form.verify_step_up(), **entry))
+            answer = db.run(offline.record_offline_answer, current_actor(), **entry)
             message = msg("The details you entered have been recorded and will take effect once confirmed.")
             return flash_and_redirect(message, "signoffs.heard_answer", heard_id=answer.id)
     return None
+
+
+def _show_receipt(receipt: ReceiptView) -> ResponseReturnValue:
+    message = msg("Answer confirmed. The company will be notified.")
+    return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
 
 
 def _get_roll_line(round_id: str, member_id: str) -> service.RollLine:
@@ -215,8 +230,7 @@ def confirm_heard(heard_id: str) -> ResponseReturnValue:
             receipt = db.run(
                 offline.confirm_offline_answer, form.verify_step_up(), heard_id=heard_id, shown=shown
             )
-            message = msg("Answer confirmed. The company will be notified.")
-            return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
+            return _show_receipt(receipt)
     return _render_offline_answer(current_actor(), heard_id, form, None, form.problems)
 
 

@@ -125,6 +125,7 @@ def _notify(session: Session, act: Actor, view: RoundView, approval: SignoffView
         member_id=approval.member_id,
         about=approval.id,
         context=context,
+        copy_contact=True,  # The signer may not speak for the company.
     )
     emails.notify_staff(
         session,

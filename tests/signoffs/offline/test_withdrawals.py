@@ -48,7 +48,7 @@ def test_offline_withdrawal_after_closing_blocks_issue_until_confirmed(voting):
     assert verify_receipt(receipt.document)
     assert receipt.signoff.recorded["entered"]["person"]["name"] == "First"
     assert confirm(voting, entry).signoff.id == receipt.signoff.id
-    assert "legal0@example.example" in dict(list_mail("signoffs/withdrawal_recorded"))
+    assert len(list_mail("signoffs/withdrawal_recorded")) == 1  # The signatory, but not the contact address.
     assert len(list_mail("signoffs/approval_removed")) == 2
     assert {signoff.member_id for signoff in voting.freeze().signoffs} == set(voting.member_ids[1:])
     with pytest.raises(Conflict, match="already has a reference number"):
