@@ -106,7 +106,7 @@ class Journey:
         user.tick(NAMING_LABELS[naming])
         self.wishes.choose(company, naming)
 
-    def sign(self, email, *, works=False, checked=False):
+    def sign(self, email, *, works=False, without_list=False, checked=False):
         member = self.add_user(email, checked=checked, viewport=PHONE)
         subject = msg("Please review and sign: %(subject)s", subject="").render(self.language)
         member.open(self.mail.take(email, SIGN_LINK, subject=subject.strip())[0])
@@ -129,11 +129,14 @@ class Journey:
         if not works:
             member.enter_credential("Six-digit code", self.mail.take(email, CODE)[0])
             member.press("Confirm and sign")
+        if without_list:
+            member.tick("Sign without a works list")
+            member.press("Confirm and sign")
         member.see("Your answer has been recorded. This is your receipt.")
         return member.take_counts()
 
-    def countersign(self, officer, *, mistype=False):
-        officer.open(self.mail.take(officer.email, r"http://\S+/rounds/\w+")[0])
+    def countersign(self, officer, *, subject="", mistype=False):
+        officer.open(self.mail.take(officer.email, r"http://\S+/rounds/\w+", subject=subject)[0])
         if mistype:
             officer.enter_credential("Your password", PASSWORD[:-1])
             officer.press("Countersign and issue")
@@ -225,7 +228,7 @@ def test_single_staff_user_can_add_late_signer_and_issue_letter(start, language,
         secretary.fill(label, text)
     secretary.press("Add company and send request")
     journey.sign("aiko@harbour.example", works=True, checked=True)
-    journey.sign(LATE_EMAIL, checked=True)
+    journey.sign(LATE_EMAIL, without_list=True, checked=True)
     assert LATE_COMPANY in journey.countersign(secretary, mistype=plain)
 
 
