@@ -26,7 +26,7 @@ NAMING_LABELS = {
 
 def audit_journey(fixtures: Iterable[object], wishes: Wishes, since: datetime) -> None:
     """Fail the test if the audit finds a fault, or if none of its *fixtures* provides a portal."""
-    with _open_app(fixtures) as app:
+    with open_app(fixtures) as app:
         if app.extensions["rensho-settings"].demo:
             wishes.choices[:0] = _build_demo_wishes().choices
         if faults := run_audit(app, wishes, since):
@@ -34,7 +34,7 @@ def audit_journey(fixtures: Iterable[object], wishes: Wishes, since: datetime) -
 
 
 @contextmanager
-def _open_app(fixtures: Iterable[object]) -> Iterator[Flask]:
+def open_app(fixtures: Iterable[object]) -> Iterator[Flask]:
     for value in fixtures:
         if isinstance(value, RunningPortal):
             with restoring_globals():
