@@ -229,9 +229,19 @@ def _format_day(letter: LayoutContext, at: str | None) -> str:
     return format_western_date(datetime.fromisoformat(at).date(), letter.main_language) if at else ""
 
 
+def _format_stage_day(letter: LayoutContext, at: str | None) -> str:
+    """Abbreviate an English month from layout 7 on, so that the year fits in the stage's column."""
+    if not at or letter.layout < 7 or letter.main_language == "ja":
+        return _format_day(letter, at)
+    day = datetime.fromisoformat(at).date()
+    return f"{format_short_date(day, letter.main_language)} {day.year}"
+
+
 def _build_stages_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     markers = [
-        StageMarker(stage["words"][letter.main_language], _format_day(letter, stage["at"]), stage["here"])
+        StageMarker(
+            stage["words"][letter.main_language], _format_stage_day(letter, stage["at"]), stage["here"]
+        )
         for stage in summary["stages"]
     ]
     description = "; ".join(f"{marker.when}: {marker.label}" for marker in markers if marker.when)

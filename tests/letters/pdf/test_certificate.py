@@ -152,3 +152,11 @@ def test_certificate_paginates_charts_with_many_categories_and_years(tmp_path):
     assert len(extract_alt_texts(pdf)) == 1 + 3 + 1 + 2
     for page in extract_pdf_pages(pdf):
         assert "For the association’s files" in page
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("layout", "expected"), [(6, "29 December 20…"), (7, "29 Dec 2026")])
+def test_stage_date_keeps_its_year_from_layout_7(layout, expected):
+    stage = {"words": {"en": "Joint letter", "ja": "共同書簡"}, "at": "2026-12-29T05:00:00Z", "here": False}
+    record = make_record_with_charts(stages=[stage] * 5) | {"layout": layout}
+    assert expected in extract_pdf_text(render_certificate_pdf(record), "-raw")
