@@ -14,6 +14,7 @@ from portal.core.permissions import Role
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.emails import notify_company
 from portal.signoffs.receipts.labels import format_printed_person
 from portal.works.service import get_latest_submission
 
@@ -45,13 +46,12 @@ def notify_offline_answer_rejected(
 def notify_offline_answer_recorded(
     session: Session, act: Actor, *, round_: RoundView, heard: Mapping[str, str], signoff: SignoffView
 ) -> None:
-    """Notify the member's signatories and managers or, if it has none, its contact email address.
+    """Notify the member's current signer, signatories and managers.
 
     Raises `Conflict` if there is no recipient: an answer is never recorded without the member being notified.
     """
     works = get_latest_submission(session, round_.campaign_id, signoff.member_id)
     context = {
-        **_build_round_context(round_),
         "added_list": {"count": works.count, "at": works.submitted_at.isoformat()}
         if signoff.approves and works and works.by_staff and works.id == signoff.submission_id
         else None,
@@ -61,23 +61,20 @@ def notify_offline_answer_recorded(
         "naming": signoff.consents.naming.value if signoff.consents else None,
         "printed": format_printed_person(signoff.act),
     }
-    seats = members.list_active_seats(session, signoff.member_id, Role.signatory, Role.manager)
-    for seat in seats:
-        _queue_email(session, act, "signoffs/recorded", seat, event_id=signoff.id, context=context)
-    if seats:
-        return
-    member = members.load_member(session, signoff.member_id)
-    if not member.contact_email:
-        raise Conflict(msg("This company cannot be notified. Add a contact email address first."))
-    outbox.enqueue_message(
+    if not notify_company(
         session,
         act,
-        key=f"signoffs/recorded:{signoff.id}:contact",
-        to=member.contact_email,
-        language=members.get_association(session).language,
         template="signoffs/recorded",
-        context={"member": dict(member.names), "reader": "", **context},
-    )
+        round_=round_,
+        member_id=signoff.member_id,
+        about=signoff.id,
+        context=context,
+        roles=(Role.signatory, Role.manager),
+        copy_contact=False,
+    ):
+        raise Conflict(
+            msg("This company cannot be notified. Choose “Change signer” on the Status page first.")
+        )
 
 
 def _queue_email(
