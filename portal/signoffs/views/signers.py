@@ -5,15 +5,16 @@ from __future__ import annotations
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import HiddenField, StringField
+from wtforms import HiddenField, SelectMultipleField, StringField
 from wtforms.validators import InputRequired, Length
+from wtforms.widgets import CheckboxInput
 
 from portal import db
-from portal.campaigns.sharing import drop_unshareable
+from portal.campaigns.service import load_campaign
 from portal.core.errors import Conflict, PortalError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
-from portal.signoffs.requests import overview
+from portal.signoffs.requests import overview, succession
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds import reminders
@@ -36,6 +37,11 @@ class SignerForm(StepUpForm):
 
     name = StringField(_l("Name"), [InputRequired(), Length(max=200)])
     email = StringField(_l("Email address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
+    cases = SelectMultipleField(
+        _l("Also replace the current signer for these letters"),
+        option_widget=CheckboxInput(),
+        validate_choice=False,  # A case whose signer has changed since the page was shown is left alone.
+    )
     checked = HiddenField()
     """The address whose other uses were shown. A client that omits this field is told afterwards."""
 
@@ -48,6 +54,10 @@ def request_signer(
     """Make another person the member's signer, revoking the earlier request."""
     act, form = current_actor(), SignerForm().bind_to(round_id or letter_id, member_id)
     signer = db.read(overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id)
+    others = db.read(succession.find_other_cases, act, signer=signer)
+    form.cases.choices = [(key, _describe_case(other.stage, act.language)) for key, other in others.items()]
+    if not form.is_submitted():
+        form.cases.data = list(others)
     uses: list[LazyMessage] = []
     if is_valid := form.validate_on_submit():
         target = {"letter_id": signer.stage.letter_id, "member_id": member_id}
@@ -55,17 +65,15 @@ def request_signer(
     if uses and form.checked.raw_data and form.checked.data != form.email.data:
         form.checked.data = form.email.data
     elif is_valid:
-        earlier_message = signer.request.message if signer.request else ""
+        chosen = [*(others[key] for key in others if key in (form.cases.data or ())), signer]
         with form.catch_errors(PortalError, inline=False):
             new_request = db.run(
-                requests.request_signature,
-                form.verify_step_up() if signer.needs_step_up else act,
-                letter_id=signer.stage.letter_id,
+                succession.replace_signers,
+                form.verify_step_up() if any(view.needs_step_up for view in chosen) else act,
+                signers=chosen,
                 member_id=member_id,
                 name=form.name.data,
                 email=form.email.data,
-                language=signer.request.language if signer.request else None,
-                message=db.fetch(drop_unshareable, signer.stage.campaign_id, earlier_message, member_id),
                 about=form.about,
             )
             for message in uses:
@@ -73,7 +81,13 @@ def request_signer(
             return _return_to_status(signer.stage, msg("Request sent to %(email)s.", email=new_request.email))
     back = _get_return_path(signer.stage)
     page = render_template(
-        "signoffs/request_signer.html", signer=signer, form=form, problems=form.problems, uses=uses, back=back
+        "signoffs/request_signer.html",
+        signer=signer,
+        form=form,
+        problems=form.problems,
+        uses=uses,
+        back=back,
+        needs_step_up=any(view.needs_step_up for view in (signer, *others.values())),
     )
     return page, form.status_code
 
@@ -108,6 +122,12 @@ def send_link(letter_id: str, member_id: str) -> ResponseReturnValue:
         flash_problem(error.sentence)
         return redirect(_get_return_path(stage), 303)
     return _return_to_status(stage, _describe_follow_up(follow_up))
+
+
+def _describe_case(stage: Stage, language: str) -> str:
+    """Return the subject and the recipient, which tells copies of a letter apart."""
+    names = db.fetch(load_campaign, stage.campaign_id).addressee["names"]
+    return " · ".join(get_localized_text(texts, language) for texts in (stage.subject, names) if texts)
 
 
 def _describe_follow_up(result: reminders.FollowUp) -> LazyMessage:
