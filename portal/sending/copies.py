@@ -29,7 +29,7 @@ def copy_with_settings(
     """
     original = drafting.get_letter(session, act, letter_id=letter_id)
     source = campaigns.get_campaign(session, act, original.campaign_id)
-    letter = drafts.copy_letter(session, act, addressee=addressee, letter_id=letter_id)
+    letter = drafts.copy_letter(session, act, addressee=addressee, letter_id=letter_id, readdress=True)
     campaign, merged = campaigns.get_campaign(session, act, letter.campaign_id), map_merged_ids(session)
     campaigns.update_campaign(
         session,

@@ -98,6 +98,7 @@ def copy_letter(
     addressee: Mapping[str, Any],
     letter_id: str,
     collects_works: bool = False,
+    readdress: bool = False,
 ) -> drafting.LetterView:
     """Create a campaign with a copy of an earlier letter. A nameless *addressee* keeps that letter's."""
     original = drafting.get_letter(session, act, letter_id=letter_id)
@@ -107,7 +108,9 @@ def copy_letter(
     campaign = create_campaign(
         session, act, addressee=addressee, subject=original.title, collects_works=collects_works
     )
-    return imports.copy_letter(session, act, campaign_id=campaign.id, letter_id=letter_id)
+    return imports.copy_letter(
+        session, act, campaign_id=campaign.id, letter_id=letter_id, readdress=readdress
+    )
 
 
 def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Sequence[Signer]) -> str:

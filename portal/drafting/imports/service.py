@@ -19,7 +19,7 @@ from portal.drafting.imports.losses import ImportNotice, Loss
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Part
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.service import LetterView
-from portal.drafting.text.document import LANGUAGE, Document
+from portal.drafting.text.document import LANGUAGE, BlockKind, Document
 from portal.drafting.text.plain_text import parse_document
 from portal.lib.storage.store import FileStore
 
@@ -83,10 +83,16 @@ def create_imported_letter(
     return letter
 
 
-def copy_letter(session: Session, act: Actor, *, campaign_id: str, letter_id: str) -> LetterView:
-    """Create a letter from the latest revision of another, in any campaign, or from its working copy."""
+def copy_letter(
+    session: Session, act: Actor, *, campaign_id: str, letter_id: str, readdress: bool = False
+) -> LetterView:
+    """Create a letter from the latest revision of another, in any campaign, or from its working copy.
+
+    With *readdress*, a copy for another recipient loses its references and salutation. Its brief then has
+    ``readdressed``.
+    """
     require_permission(act, Permission.letter_create)
-    campaigns.get_campaign(session, act, campaign_id)
+    names = campaigns.get_campaign(session, act, campaign_id).addressee["names"]
     original = service.get_letter(session, act, letter_id=letter_id)
     if latest := service.load_latest_revision(session, letter_id):
         document = latest.document
@@ -95,7 +101,23 @@ def copy_letter(session: Session, act: Actor, *, campaign_id: str, letter_id: st
         document = parse_document(
             original.languages, original.prevails, {code: copy[code].text for code in copy}
         )
-    return _add_own_letter(session, act, campaign_id, document, {})
+    text = document
+    if readdress and names != campaigns.load_campaign(session, original.campaign_id).addressee["names"]:
+        text = _drop_recipient_blocks(document)
+    return _add_own_letter(session, act, campaign_id, text, {} if text == document else {"readdressed": True})
+
+
+def _drop_recipient_blocks(document: Document) -> Document:
+    sections = {}
+    for code in document.languages:
+        # A Japanese salutation (拝啓) names nobody, and is paired with the closing.
+        kinds = {BlockKind.reference} if code == "ja" else {BlockKind.reference, BlockKind.salutation}
+        trimmed = [
+            replace(section, blocks=tuple(block for block in section.blocks if block.kind not in kinds))
+            for section in document.sections[code]
+        ]
+        sections[code] = tuple(section for section in trimmed if section.heading or section.blocks)
+    return replace(document, sections=sections)
 
 
 def _add_own_letter(

@@ -47,6 +47,10 @@ def _start_letter(act: Actor, form: LetterForm) -> str | None:
         campaign = db.run(service.create_campaign, act, **values)
         return url_for("drafting.brief", campaign_id=campaign.id, start="yes")
     letter = db.run(copies.copy_with_settings, act, letter_id=form.copy.data or "", **values)
+    if letter.brief.get("readdressed"):
+        flash_problem(
+            msg("Any salutation or reference for the earlier recipient was removed. Add new ones if needed.")
+        )
     if term := db.fetch(copies.find_withheld_term, form.copy.data or ""):
         flash_problem(
             msg("The text mentions “%(name)s”, which is not public. Check it before you send.", name=term)
