@@ -84,6 +84,7 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "signoffs/carried": msg("Letter approved"),
     "signoffs/lapsed": msg("Not enough signatures (notice to companies)"),
     "signoffs/lapsed_staff": msg("Not enough signatures (notice to staff)"),
+    "signoffs/discarded": msg("Draft discarded"),
     "signoffs/cancelled": msg("Signing cancelled"),
     "signoffs/countersign": msg("Countersignature request"),
     "signoffs/complete": msg("Countersigned"),

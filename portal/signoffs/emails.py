@@ -17,7 +17,7 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import tokens
 from portal.signoffs.requests.privacy import list_requested_people
-from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
+from portal.signoffs.requests.recipients import RequestedSigner, list_draft_readers, list_round_recipients
 from portal.signoffs.rounds.frame import get_assurance, list_issuer_ids
 
 _Reader = members.SeatView | members.Recipient
@@ -99,6 +99,26 @@ def notify_staff(
     for seat in members.list_active_seats(session, None, *roles):
         if with_actor or seat.person_id != act.person_id:
             _queue(session, act, f"{template}:{round_.id}:{about}:{seat.id}", seat, round_, context or {})
+
+
+def notify_draft_discarded(session: Session, act: Actor, letter_id: str, subject: Mapping[str, str]) -> None:
+    """Tell each person who was asked to comment on a draft, or to list works for it, once."""
+    for reader in list_draft_readers(session, letter_id):
+        outbox.enqueue_message(
+            session,
+            act,
+            key=f"signoffs/discarded:{letter_id}:{reader.id}",
+            to=reader.email,
+            language=reader.language,
+            template="signoffs/discarded",
+            context={
+                "association_names": dict(members.get_association(session).names),
+                "subject": dict(subject),
+                "letter_id": letter_id,
+                "reader": reader.person_name,
+                "member": dict(reader.member_names),
+            },
+        )
 
 
 def notify_answer_prepared(

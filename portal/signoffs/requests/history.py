@@ -28,14 +28,19 @@ def get_current_signers(session: Session, member_ids: Collection[str] | None) ->
     """Return the signers of these members, or of all, by member id.
 
     A new link in an old case appoints nobody. If the last signer was revoked or erased, the company has none.
+    A former signer who was listed on a letter again is not reinstated if that letter is discarded.
     """
     rows = _list_requests(session, member_ids)
     titles = {_identify(row): row.title for row in rows if row.title}
     latest: dict[tuple[str, str], Any] = {}
     appointed_in = {}
+    addresses: dict[str, list[str]] = {}
     for row in rows:
         previous = latest.get((row.member_id, row.campaign_id))
-        if previous is None or _identify(previous) != _identify(row):
+        appointed = addresses.setdefault(row.member_id, [])
+        is_undone = row.abandoned_at and row.email_key in appointed and row.email_key != appointed[-1]
+        if (previous is None and not is_undone) or (previous and _identify(previous) != _identify(row)):
+            appointed.append(row.email_key)
             appointed_in[row.member_id] = row.campaign_id
         latest[row.member_id, row.campaign_id] = row
     return {
@@ -79,7 +84,7 @@ def _list_requests(session: Session, member_ids: Collection[str] | None) -> Sequ
     row = SignatureRequest
     query = (
         sa.select(row.member_id, row.name, row.email, row.email_key, row.language, row.title)
-        .add_columns(row.may_have_title, row.revoked_at, LETTERS.c.campaign_id)
+        .add_columns(row.may_have_title, row.revoked_at, LETTERS.c.campaign_id, LETTERS.c.abandoned_at)
         .outerjoin_from(row, Round, Round.id == row.round_id)
         .join(LETTERS, LETTERS.c.id == sa.func.coalesce(row.letter_id, Round.letter_id))
         .where(~row.for_works, sa.true() if member_ids is None else row.member_id.in_(member_ids))

@@ -94,7 +94,9 @@ def is_for_round(round_id: str) -> sa.ColumnElement[bool]:
     return is_for_letter(letter_id.scalar_subquery())
 
 
-LETTERS: Final = sa.table("letter", sa.column("id", Id), sa.column("campaign_id", Id))
+LETTERS: Final = sa.table(
+    "letter", sa.column("id", Id), sa.column("campaign_id", Id), sa.column("abandoned_at")
+)
 _MERGED: Final = sa.table("member_merged", sa.column("member_id"), sa.column("into_id"), sa.column("at"))
 
 

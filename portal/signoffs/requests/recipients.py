@@ -68,6 +68,17 @@ def list_letter_signers(
     }
 
 
+def list_draft_readers(session: Session, letter_id: str) -> list[RequestedSigner]:
+    """Return the signers and colleagues who were last asked about the letter as a draft. No access check."""
+    is_for_draft = is_for_letter(letter_id) & SignatureRequest.round_id.is_(None)
+    return [
+        RequestedSigner(row.id, row.email, row.language, row.name, member.names)
+        for for_works in (False, True)
+        for row in session.execute(_select_current(for_works).where(is_for_draft)).all()
+        if (member := members.load_member(session, row.member_id)).left_at is None
+    ]
+
+
 def _select_current(for_works: bool) -> sa.Select[Any]:
     """Select the current requests, newest first, except those to disabled accounts."""
     person = identity.people_subquery("signer")

@@ -299,13 +299,15 @@ def abandon_letter(session: Session, act: Actor, *, letter_id: str, notify: bool
     Raises `Conflict` if the letter already has a reference number.
     """
     require_permission(act, Permission.letter_abandon)
-    drafting.load_letter(session, letter_id)
+    letter = drafting.load_letter(session, letter_id)
     query = sa.select(Round.id).where(Round.letter_id == letter_id).order_by(Round.number)
     # Lock rounds before the letter, as elsewhere. This also waits for an issuance that holds a carried round.
     rows = [db.lock_row(session, Round, round_id) for round_id in session.scalars(query).all()]
     if any(row.frozen_at is not None for row in rows):
         raise Conflict(msg("The letter already has a reference number and cannot be discarded."))
     drafting.mark_letter_abandoned(session, act, letter_id=letter_id)
+    if notify and all(row.state is not RoundState.open for row in rows):
+        emails.notify_draft_discarded(session, act, letter_id, letter.title)
     for row in rows:
         if row.state is RoundState.open:
             _mark_cancelled(session, act, row, CloseCode.abandoned, notify=notify)
