@@ -106,7 +106,7 @@ class WorkForm(Form):
     title_en = StringField(_l("English title"), validators=[Optional(), Length(max=500)])
     romanised = StringField(_l("Romanised title"), validators=[Optional(), Length(max=500)])
     creators = TextAreaField(_l("Creators"), validators=[Optional(), Length(max=5000)])
-    kind = SelectField(_l("Type"))
+    kind = SelectField(_l("Type"), default="other")
     published = StringField(_l("First published"), validators=[Optional(), Length(max=40)])
     territories = StringField(_l("Rights territories"), validators=[Optional(), Length(max=2000)])
     identifiers = TextAreaField(_l("Identifiers"), validators=[Optional(), Length(max=5000)])

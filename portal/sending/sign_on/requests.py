@@ -69,6 +69,7 @@ class SignOnPage:
 
     is_open = True
     is_title_optional = False
+    may_hide_answer = False
     own = request = since = None
 
 

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
@@ -29,7 +28,6 @@ from portal.signoffs.answers.preparation import (
     get_latest_prepared_answer,
     requires_two_people,
 )
-from portal.signoffs.consents import fit_consents
 from portal.signoffs.disclosure.notices import MentionNotice, get_mention_notice
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import RollEntry, Round
@@ -42,6 +40,7 @@ from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.signoffs.rounds.queries import get_roll_line
+from portal.signoffs.schedule.listing_limits import count_listed_works
 from portal.signoffs.schedule.marks import list_marked_titles
 from portal.works import service as works
 
@@ -67,6 +66,8 @@ class CompanyData:
     has_submitted: bool = False
     """Whether the company has a submission in the case, even a returned one."""
     printed_person: Mapping[str, str] | None = None
+    counts: Mapping[works.WorkListing, int] = field(default_factory=dict)
+    """The number of submitted works by their own consent."""
 
 
 @dataclass(frozen=True)
@@ -94,9 +95,12 @@ class SigningPage:
     def is_title_optional(self) -> bool:
         """Whether a link may leave the job title empty, because the company may have given one before."""
         is_known = isinstance(self.request, LinkView) and self.request.may_have_title
-        return self.own is None and (
-            is_known or may_have_signed(self.round, is_supporter=self.line.is_supporter)
-        )
+        return (self.own is None and is_known) or self.may_hide_answer
+
+    @property
+    def may_hide_answer(self) -> bool:
+        """Whether the company may have given an answer to this letter that a link cannot show."""
+        return self.own is None and may_have_signed(self.round, is_supporter=self.line.is_supporter)
 
     @property
     def lacks_list(self) -> bool:
@@ -135,9 +139,8 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     context = build_signoff_page_context(
         session, act, view=view, member_id=line.member_id, shown=digests, signed=approved_id
     )
-    counts = Counter[works.WorkListing]()
-    for listing, number in works.count_works_by_consent(session, submission.id).items() if submission else ():
-        counts[fit_consents({"listing": listing}, view.frame["addressee"])["listing"]] += number
+    counts = works.count_works_by_consent(session, submission.id) if submission else {}
+    listed = count_listed_works(counts, {}, view.frame["addressee"])
     entry = build_own_entry(session, act, frame=view.frame)
     latest = None if is_open else service.find_letter_ballot(session, act, letter_id=view.letter_id)
     may_answer = act.may(Permission.signoff_place) or act.may(Permission.answer_prepare)
@@ -156,7 +159,8 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             ballot=ballot,
             submission=submission,
             has_submitted=has_submitted,
-            listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in counts.items()),
+            listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in listed.items()),
+            counts=counts,
             context=context,
             position=describe_list_position(line, view.frame["order"]),
             behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),

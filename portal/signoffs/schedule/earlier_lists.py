@@ -15,12 +15,12 @@ from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.members.member_merge import list_company_ids
-from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.answers.participation import get_own_stage, join_letter
 from portal.signoffs.preconditions import get_current_submission
 from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
 from portal.signoffs.rounds.frame import get_campaign_assurance
+from portal.signoffs.schedule.listing_limits import find_reuse_limit
 from portal.works import service as works
 from portal.works.submissions import reuse
 
@@ -29,17 +29,18 @@ from portal.works.submissions import reuse
 class EarlierList:
     """A list that can be reused.
 
-    ``limit`` is the company's last listing choice in that case. ``replaces`` means that the company already
-    has a list of its own in the new one.
+    ``limit`` comes from `find_reuse_limit`. Unless it ``was_chosen``, the signer's choice decides, as for a
+    first list. ``replaces`` means that the company already has a list of its own in the new case.
     """
 
     submission: works.SubmissionView
     limit: works.WorkListing
     replaces: bool
+    was_chosen: bool
 
     def load_works(self, session: Session) -> list[works.WorkRow]:
         """Return the works. ``limit`` applies to those without a consent."""
-        return reuse.load_reusable_works(session, self.submission.id, self.limit)
+        return reuse.load_reusable_works(session, self.submission, self.limit)
 
 
 def find_earlier_list(
@@ -50,9 +51,9 @@ def find_earlier_list(
     last = reuse.find_last_list(session, campaign_id, list_company_ids(session, member_id))
     if last is None or not _may_read(session, act, last):
         return None
-    choices = find_earlier_choices(session, last.campaign_id, {member_id: ""}).get(member_id, {})
-    limit = works.WorkListing(choices.get("listing", "public"))
-    return EarlierList(last, limit, reuse.has_own_list(session, campaign_id, member_id))
+    limit = find_reuse_limit(session, member_id, last.campaign_id)
+    replaces = reuse.has_own_list(session, campaign_id, member_id)
+    return EarlierList(last, limit or works.WorkListing.public, replaces, was_chosen=limit is not None)
 
 
 def _may_read(session: Session, act: Actor, earlier: works.SubmissionView) -> bool:
@@ -85,15 +86,18 @@ def _get_shown_list(
 
 
 def copy_earlier_list(
-    session: Session, act: Actor, *, letter_id: str, shown: str, submit: bool = True
+    session: Session, act: Actor, *, letter_id: str, shown: str, submit: bool = True, replace: bool = False
 ) -> str | None:
     """Replace the acting member's list with the earlier submission *shown*. Return its digest if submitted.
 
-    Raises `Conflict` if the letter's stage is over, and `StaleDataError` unless that list is on offer.
+    Raises `Conflict` if the letter's stage is over, or if the member has its own list and has not agreed to
+    *replace* it. Raises `StaleDataError` unless that list is on offer.
     """
     require_permission(act, Permission.works_submit, member_id=act.member_id)
     campaign_id, member_id = join_letter(session, act, letter_id=letter_id).campaign_id, act.member_id or ""
     earlier = _get_shown_list(session, act, campaign_id, member_id, shown)
+    if earlier.replaces and not replace:
+        raise Conflict(msg("Your company already has a list for this letter. It has not been replaced."))
     reuse.fill_list(session, act, campaign_id, member_id, earlier.load_works(session), earlier.limit)
     if not submit:
         return None

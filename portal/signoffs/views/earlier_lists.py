@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
@@ -13,7 +15,7 @@ from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.forms.answers import SignoffForm
-from portal.signoffs.schedule import earlier_lists
+from portal.signoffs.schedule import earlier_lists, listing_limits
 from portal.signoffs.views.answers import keep_answer
 from portal.signoffs.views.base import bp
 from portal.web import imports
@@ -23,7 +25,7 @@ from portal.web.forms import Form
 from portal.web.installation import current_temp_files
 from portal.web.responses import flash_and_redirect, flash_message
 from portal.works.fields.schema import WORKS_SCHEMA
-from portal.works.fields.work import LISTING_LABELS
+from portal.works.fields.work import WorkListing, get_listing_labels
 from portal.works.formats import spreadsheet
 from portal.works.forms import WorksFileForm
 from portal.works.submissions.reuse import has_own_list
@@ -31,6 +33,20 @@ from portal.works.views.base import render_page
 
 _FOLDER = "staff-lists"
 """Keeps a posted digest from naming any other temporary file."""
+
+bp.add_app_template_global(listing_limits.count_listed_works)
+
+
+@bp.app_template_global()
+def count_reusable_works(earlier: earlier_lists.EarlierList) -> Counter[WorkListing]:
+    """Count the works by the listing that a copy of the list would give them."""
+    return Counter(work.consent or earlier.limit for work in db.fetch(earlier.load_works))
+
+
+@bp.app_template_global()
+def has_started_list(campaign_id: str) -> bool:
+    """Return True if the user's company has a list of its own in the case, even an unsubmitted one."""
+    return db.fetch(has_own_list, campaign_id, current_actor().member_id or "")
 
 
 @bp.app_template_global()
@@ -55,18 +71,27 @@ def reuse_works(letter_id: str) -> ResponseReturnValue:
             return response
         with form.catch_errors(PortalError, inline=False):
             shown, submit = request.form.get("list", ""), request.form.get("do") != "update"
-            db.run(earlier_lists.copy_earlier_list, act, letter_id=letter_id, shown=shown, submit=submit)
+            db.run(
+                earlier_lists.copy_earlier_list,
+                act,
+                letter_id=letter_id,
+                shown=shown,
+                submit=submit,
+                replace="replace" in request.form,
+            )
             if not submit:
                 return redirect(url_for("works.show", campaign_id=stage.campaign_id), 303)
             return flash_and_redirect(msg("Works list submitted."), "signoffs.letter", letter_id=letter_id)
     earlier = earlier_list(stage.campaign_id) if stage.collects_works and stage.is_open(act.at) else None
+    addressee = db.fetch(campaigns.load_campaign, stage.campaign_id).addressee
     page = render_template(
         "signoffs/reuse_works.html",
         stage=stage,
         form=form,
         earlier=earlier,
         rows=db.fetch(earlier.load_works) if earlier else (),
-        listings=LISTING_LABELS,
+        addressee=addressee,
+        listings=get_listing_labels(addressee),
     )
     return page, form.status_code
 

@@ -19,6 +19,7 @@ from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.installation import current_log_key
+from portal.works import service as works
 
 bp.add_app_template_global(format_printed_person)
 
@@ -36,6 +37,9 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
         round=round_,
         proof=proof,
         act=act,
+        listed=db.fetch(works.count_works_by_consent, view.signoff.submission_id)
+        if view.signoff.submission_id
+        else {},
         factors=RECEIPT_FACTOR_LABELS,
     )
 

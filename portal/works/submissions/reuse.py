@@ -19,7 +19,7 @@ from portal.works.claims.restrictions import find_restrictions, list_removed_num
 from portal.works.dto import SubmissionView
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists import service as lists
-from portal.works.models import InvalidRow, ListState, Submission, WorksList
+from portal.works.models import DraftWork, InvalidRow, ListState, Submission, WorksList
 from portal.works.submissions.latest import get_latest_submission, get_latest_submissions_for
 from portal.works.submissions.service import load_submission_rows, submit_locked_list
 
@@ -49,19 +49,35 @@ def _list_disclaimed(session: Session, submission_id: str) -> frozenset[int]:
     return list_removed_numbers(find_restrictions(session, (submission_id,)), submission_id)
 
 
-def load_reusable_works(session: Session, submission_id: str, limit: WorkListing) -> list[WorkRow]:
+def load_reusable_works(session: Session, submission: SubmissionView, limit: WorkListing) -> list[WorkRow]:
     """Return the works of `find_last_list`, for a list whose default consent is *limit*.
 
-    An unrestricted work follows that default. A restricted one keeps a restriction of its own.
+    A work follows that default if it is unrestricted, or was restricted only by the same default before, so
+    that one choice can lift the limit. Any other work keeps a restriction of its own.
     """
-    disclaimed = _list_disclaimed(session, submission_id)
+    disclaimed = _list_disclaimed(session, submission.id)
+    # A submission stores each work's resulting consent. Only its list shows which were set individually.
+    inherited = set(
+        session.scalars(
+            sa.select(DraftWork.title)
+            .join(WorksList, WorksList.id == DraftWork.list_id)
+            .where(
+                WorksList.campaign_id == submission.campaign_id, WorksList.member_id == submission.member_id
+            )
+            .group_by(DraftWork.title)
+            .having(sa.func.count(DraftWork.consent) == 0)
+        )
+    )
     consents: dict[WorkListing | None, WorkListing] = {
         WorkListing.addressee: limit if limit is WorkListing.withheld else WorkListing.addressee,
         WorkListing.withheld: WorkListing.withheld,
     }
     return [
-        replace(work, consent=consents.get(work.consent))
-        for number, work in enumerate(load_submission_rows(session, submission_id), 1)
+        replace(
+            work,
+            consent=None if work.consent is limit and work.title in inherited else consents.get(work.consent),
+        )
+        for number, work in enumerate(load_submission_rows(session, submission.id), 1)
         if number not in disclaimed
     ]
 
