@@ -19,6 +19,10 @@ _PHRASES: Final[Mapping[str, tuple[str, str]]] = {
     # A request may have reached only the test inbox, so it is not called emailed.
     "requested_by": ("Requested by", "依頼者"),
     "requested_to": ("Request addressed to", "依頼の宛先"),
+    "consent.listing": (
+        "Listing of works, unless the list or the naming choice restricts it",
+        "著作物の掲載（リストや社名の掲載範囲による制限を優先）",
+    ),
     "printed": ("Name to print", "掲載する氏名"),
     "printed.declared": (
         "%(person)s (declared by %(actor)s, not verified)",

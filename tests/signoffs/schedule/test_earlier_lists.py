@@ -86,8 +86,8 @@ def test_same_signer_reuses_list_with_its_restrictions_in_three_submissions(site
     start_next_case(site)
     assert "2 works" not in open_link(site).text
     page = reach_choice(site)
-    assert "Use the list that you sent on" in page.text
-    assert ("As last time" in page.text) == (listing != "public")
+    assert "Use the list that your company sent on" in page.text
+    assert ("choices limit this list" in page.text) == (listing != "public")
     for _ in range(2):  # A repeated form copies nothing again.
         assert "This is your receipt." in page.press("Confirm and sign", works_choice=site.earlier.id).text
     assert list_signed_works(site) == {"Moon": listing, "Secret Sequel": "withheld"}
@@ -98,6 +98,7 @@ def assert_list_is_hidden(site, email):
     page = reach_choice(site, email)
     path = f"/drafts/{site.scenario.letter_id}/works/earlier"
     assert "2 works" not in page.text
+    assert "ask the association to offer it" in page.text
     assert "No earlier list is available" in page.open(path).text
     assert "no longer available" in page.press("Confirm and sign", works_choice=site.earlier.id).text
     assert db.fetch(works.get_latest_submission, **scope(site)) is None
@@ -139,6 +140,7 @@ def test_signing_without_list_is_chosen_once(site):
     start_next_case(site)
     page = reach_choice(site)
     assert page.value("works_choice") is None
+    assert "has not signed with this list before" in page.text
     page.press("Confirm and sign", works_choice=None)
     assert get_answer(site) is None
     page.press("Confirm and sign", works_choice="none")
@@ -156,8 +158,10 @@ def test_earlier_list_is_updated_without_losing_the_answer(site):
     draft = db.read(works.get_works_list, site.member(0), **scope(site))
     assert (draft.open, draft.count, draft.submission) == (True, 2, None)
     page = page.open(f"/rounds/{site.scenario.round.id}/sign")
-    assert "replaces your current one" in page.text
-    page = page.press(page.html.xpath("normalize-space(//button[@name='list'])"))
+    assert not page.html.xpath("//button[@name='list']")
+    page = page.press("Review and submit your list")
+    page.open(f"{page.path}/submit").press("Submit", consent="public")
+    page = page.open(f"/rounds/{site.scenario.round.id}/sign")
     assert "Your list has 2 works." in page.text
     assert page.value("naming") == "unnamed"
 
@@ -224,3 +228,71 @@ def test_supporter_cannot_read_an_earlier_list(site):
         grant = RequestGrant(request.id, None, elsewhere["campaign_id"], for_supporter=is_supporter)
         earlier = db.read(find_earlier_list, replace(site.member(0), grant=grant), **elsewhere)
         assert (earlier is None) == is_supporter
+
+
+def find_offer(site):
+    return db.read(find_earlier_list, site.member(0), **scope(site) | {"campaign_id": "0" * 32})
+
+
+@pytest.mark.both_databases
+@pytest.mark.parametrize(("naming", "limit"), [("addressee", "addressee"), ("unnamed", "withheld")])
+def test_naming_that_hid_the_works_limits_their_reuse(site, naming, limit):
+    site.scenario.sign(0, consents=CONSENTS | {"naming": naming, "listing": "public"})
+    assert find_offer(site).limit == limit
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("reuses", [True, False])
+def test_unsigned_list_is_limited_by_a_choice_two_cases_earlier(site, reuses):
+    site.scenario.sign(0, consents=CONSENTS | {"listing": "addressee"})
+    start_next_case(site)
+    reach_choice(site).press("Confirm and sign", works_choice=site.earlier.id if reuses else "none")
+    assert get_answer(site).consents.listing == "public"
+    start_next_case(site)
+    db.run(campaigns.ensure_joined, site.scenario.staff, **scope(site))
+    later = site.scenario.at(site.member(0), site.scenario.staff.at + timedelta(hours=1))
+    db.run(works.replace_rows, later, **scope(site), rows=ROWS)
+    unsigned = db.run(works.submit_list, later, **scope(site), consent="public")
+    offer = find_offer(site)
+    assert (offer.submission, offer.limit) == (unsigned, "addressee")
+
+
+@pytest.mark.integration
+def test_inherited_limit_is_shown_each_time_and_lifted_with_one_choice(site):
+    hidden = "publicly: 0. For the recipients only: 0. Not listed: 2."
+    site.scenario.sign(0, consents=CONSENTS | {"naming": "unnamed", "listing": "withheld"})
+    start_next_case(site)
+    receipt = reach_choice(site).press("Confirm and sign", works_choice=site.earlier.id)
+    assert hidden in receipt.text
+    assert "ask the association to return it" in receipt.text
+    own_list = receipt.open(f"/campaigns/{site.scenario.campaign_id}/works")
+    assert "Withheld" in own_list.html.xpath("string(//tr[@id='work-1'])")
+    start_next_case(site)
+    link = open_link(site)
+    assert "already has your job title" in link.text
+    assert "Your company will be named publicly." in link.text
+    page = reach_choice(site)
+    assert hidden in page.text
+    page = page.press("View or update the earlier list").press("Update it first")
+    page.open(f"{page.path}/submit").press("Submit", consent="public")
+    receipt = page.open(f"/rounds/{site.scenario.round.id}/sign").press("Approve and sign")
+    assert "publicly: 1. For the recipients only: 0. Not listed: 1." in receipt.text
+    assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld"}
+    assert find_offer(site).limit == "public"
+
+
+def test_unsubmitted_list_is_replaced_only_on_request(site):
+    start_next_case(site)
+    stale = reach_choice(site)
+    offer = stale.press("View or update the earlier list")
+    page = offer.press("Update it first")
+    (path,) = page.html.xpath("//a[normalize-space(.)='Add work manually']/@href")
+    assert page.open(path).value("kind") == "other"
+    db.run(works.replace_rows, site.member(0), **scope(site), rows=[*ROWS, works.WorkRow("Sun")])
+    assert "has not been replaced" in stale.press("Confirm and sign", works_choice=site.earlier.id).text
+    assert "has not been replaced" in page.open(offer.path).press("Update it first").text
+    page = stale.press("Confirm and sign", works_choice=None)
+    assert "Use the list" not in page.text
+    assert "3 works" in page.press("Review and submit your list").text
+    assert get_answer(site) is None
+    assert "2 works" in page.open(offer.path).press("Update it first", replace="1").text
