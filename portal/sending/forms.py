@@ -119,6 +119,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     """The terms on which a letter is sent. Step-up is needed only to invite people to create accounts."""
 
     permission = Permission.invitation_send
+    circulated_message = ""
 
     seen = HiddenField()
     shown = HiddenField()
@@ -158,6 +159,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
         if not terms.is_for_signing:
             self._fill(deadline=deadline, message="")
             self.dropped_deadline = None
+            self.circulated_message = terms.message
 
     def encode_terms(self) -> str:
         """Return the terms and options as a browser would submit them, for the ``shown`` field."""

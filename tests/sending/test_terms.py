@@ -77,6 +77,7 @@ def test_terms_chosen_when_circulating_are_offered_for_the_vote(site, office):  
     )
     page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
     assert "Thank you.</textarea>" not in page
+    assert "Your request for comments said: “Thank you.”" in page
     assert set(office.column("SELECT message FROM signature_request")) == {"Thank you."}
     (member_id,) = set(office.column("SELECT id FROM member")) - set(office.members.values())
     expected = {**TERMS, **CUSTOM, "officers_needed": "2", "rule.1.members": member_id}
