@@ -94,7 +94,7 @@ class Round(ResponseModel):
     is_paused: Annotated[
         bool,
         Field(description="Whether it missed its deadline and is open only to be extended or ended."),
-    ]
+    ] = False
     closed_at: datetime | None
     close_reason: str | None
     countersigning: Annotated[

@@ -125,7 +125,7 @@ _FIELDS: Final = (
     ),
     TableField(
         "corporate_number", msg("Japanese corporate number"),
-        ("corporate_number", "corporate number", "法人番号"),
+        ("corporate_number", "corporate number", "japanese corporate number", "法人番号"),
     ),
     TableField(
         "lei", msg("Legal entity identifier (LEI)"),

@@ -259,7 +259,7 @@ def confirm_offline_answer(session: Session, act: Actor, *, heard_id: str, shown
 
 
 def record_confirmed_answer(
-    session: Session, act: Actor, *, round_id: str, member_id: str, **answer: Any
+    session: Session, act: Actor, /, *, round_id: str, member_id: str, **answer: Any
 ) -> ReceiptView:
     """Record and confirm an answer in one step. The arguments are those of `record_offline_answer`.
 
