@@ -137,7 +137,9 @@ def test_renamed_works_and_a_list_submitted_after_signing_count_as_unsigned(inst
     submit(scenario, 0, *make_works("Amber", "Secret Pla"))
     submit(scenario, 1, *make_works("Elm", "Fern"))
     counts = read_contents(scenario, installation).works
-    assert counts == WorksContents(Visibility(1, 0, 0), disputed=0, unsigned=3, unaccepted_lists=1)
+    assert [line.member_id for line in counts.without_list] == [scenario.member_ids[1]]
+    expected = WorksContents(Visibility(1, 0, 0), disputed=0, unsigned=3, unaccepted_lists=1)
+    assert replace(counts, without_list=()) == expected
 
 
 def test_query_count_does_not_grow_with_the_number_of_companies(installation):
@@ -176,5 +178,6 @@ def test_status_summary_shows_reservations_and_open_comments(tmp_path, reservati
     assert read_summary(Site(small_app(tmp_path / "data"), scenario), scenario.staff) == {
         f"{signatories} named publicly": "?vote=signed#companies",
         line: "#reservations",
+        "Works of companies that signed without a list": f"/campaigns/{scenario.campaign_id}/works",
         "1 open comment or proposal": f"/drafts/{scenario.letter_id}/comments?state=open",
     }

@@ -388,7 +388,8 @@ def test_works_lists_are_sorted_and_filtered_for_member_and_staff(app):
             assert [title for title in titles if title in text] == expected, query
     assert "Not submitted" in staff_client.get(path).text
     assert staff_client.get(f"{path}?state=submitted").text.count('<th scope="row">') == 1
-    assert staff_client.get(f"{path}?state=none&sort=works").text.count('<th scope="row">') == 1
+    # One of these has joined, and the other is only invited.
+    assert staff_client.get(f"{path}?state=none&sort=works").text.count('<th scope="row">') == 2
     assert "No members match these filters." in staff_client.get(f"{path}?q=zzz").text
 
 
