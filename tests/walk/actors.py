@@ -143,6 +143,8 @@ class Actors:
             return self.random.choice([goals.CLOSE, goals.CLOSE, goals.WAIT]) if is_answered else goals.SIGN
         self._filler.presets = {}
         weights: dict[Goal, float] = dict(goals.WEIGHTS["answered" if is_answered else self._stage])
+        if self._agenda.get(self._stage):  # These could end the stage before its agenda is done.
+            weights |= {goals.WAIT: 0, goals.CLOSE: 0}
         self._visits[self._stage] += 1
         weights[next(iter(weights))] *= 1 + self._visits[self._stage] / 15
         for goal in goals.DISRUPTIVE & weights.keys():

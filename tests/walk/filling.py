@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from random import Random
-from zoneinfo import ZoneInfo
 
 from portal.identity.mfa import totp
 from tests.walk import goals
@@ -52,6 +51,7 @@ _CHANGE_RATES = {
     "numbered": 0.2, "signatory_style": 0.2, "order_rule": 0.2, "request": 1,
 }  # fmt: skip
 _DEFAULT_CHANGE_RATE = 0.05
+_RANDOM_ID = re.compile(r"\b[0-9a-f]{32}\b")
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,8 @@ class Entry:
 
     def __str__(self) -> str:
         summary = {
-            name: self.typed.get(name) or " ".join(values)[:40] for name, values in self.values.items()
+            name: self.typed.get(name) or _RANDOM_ID.sub("ID", " ".join(values))[:40]
+            for name, values in self.values.items()
         }
         summary |= {name: filename for name, (filename, _content) in self.files.items()}
         return ", ".join(
@@ -251,7 +252,7 @@ class _Filling:
 
     def _write_date(self, control: Field) -> str:
         is_future = re.search("deadline|until|due", control.name)
-        moment = datetime.now(ZoneInfo("Asia/Tokyo")) + timedelta(days=20 if is_future else 0)
+        moment = datetime.now(UTC) + timedelta(days=20 if is_future else 0)
         return moment.strftime("%Y-%m-%d" if control.type == "date" else "%Y-%m-%dT%H:%M")
 
     def _asks_for_person(self) -> bool:

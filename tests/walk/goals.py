@@ -177,6 +177,7 @@ _STAGE_CUES = {
 
 def infer_stage(stage: str, news: list[str]) -> str:
     """Return the latest stage that these notices and email subjects announce, or else *stage*."""
+    news = [text.removeprefix("Emails go only to the test inbox. ") for text in news]
     announced = [name for name, cue in _STAGE_CUES.items() if any(re.search(cue, text) for text in news)]
     return announced[-1] if announced else stage
 
