@@ -172,7 +172,7 @@ def run_copy(journey, secretary):
     for company in (HARBOUR, NORTHGATE):
         user = open_request(journey, company, f"Please review and sign: {COPY}")
         approve(journey, user)
-        offer = re.compile(rf"Use the list that you sent on .+ \({len(company.works)} works?\)")
+        offer = re.compile(rf"Use the list that your company sent on .+ \({len(company.works)} works?\)")
         user.page.get_by_role("radio", name=offer).check()
         user.press("Confirm and sign")
         user.see(RECEIPT)
