@@ -111,15 +111,22 @@ def _build_body(failer: StatementFailer, endpoint: str, world: World) -> object:
 
 
 def fail_each(
-    name: str, send: Send, snapshot: Snapshot, failer: StatementFailer, results: RouteFaultResults
+    name: str,
+    send: Send,
+    snapshot: Snapshot,
+    failer: StatementFailer,
+    results: RouteFaultResults,
+    *,
+    step: int = 1,
 ) -> None:
-    """Call *send* repeatedly, failing each statement in turn, and record violations in *results*."""
+    """Call *send* repeatedly, failing every *step*-th statement in turn, and record violations in *results*."""
     failer.begin(0)
     send()
     expected = list_changed_tables(snapshot)
     snapshot.restore()
     results.acts += 1
-    for nth in range(1, MAX_STATEMENTS):
+    # Each action starts at another offset, because all of them begin with the same statements.
+    for nth in range(1 + results.acts % step, MAX_STATEMENTS, step):
         failer.begin(nth)
         try:
             response, crash = send(), ""

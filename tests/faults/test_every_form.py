@@ -1,4 +1,7 @@
-"""Every form that can be submitted is atomic: each of its statements fails once, on both databases."""
+"""Every form that can be submitted is atomic: each of its statements fails once, on both databases.
+
+The short soak submits every form too, but fails only a fifth of the statements.
+"""
 
 from dataclasses import replace
 
@@ -12,6 +15,7 @@ from tests.conftest import _postgres
 from tests.faults import routes
 from tests.faults.failure_injection import inject_failures
 from tests.support import db_snapshots
+from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(20000)]
 
@@ -47,7 +51,7 @@ def test_every_form_is_atomic_when_any_statement_fails(any_world):
             if send is None:
                 results.useless.append(rule.endpoint)
             else:
-                routes.fail_each(rule.endpoint, send, snapshot, failer, results)
+                routes.fail_each(rule.endpoint, send, snapshot, failer, results, step=1 if SOAK else 5)
     print(f"{results.failed} statements of {results.acts} forms failed, {len(results.violations)} violations")
     assert results.violations == [], "\n".join(results.violations)
     assert set(results.useless) <= set(NEVER_ACCEPTED)
