@@ -27,7 +27,6 @@ from portal.correspondence.visibility import is_delivered
 from portal.dashboard import visibility
 from portal.drafting.readiness.context import CheckResult
 from portal.drafting.wizard.service import list_missing_exhibits
-from portal.evidence.offers import configure_decline_check
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.letters.issuance.download_links import build_download_context
@@ -50,7 +49,6 @@ from portal.signoffs.requests.grants import GrantedRole
 from portal.signoffs.requests.history import get_current_signers
 from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.requests.removed_users import revoke_user_requests
-from portal.signoffs.rounds.case_queries import has_declined
 from portal.signoffs.rounds.preflight import PlannedLetter, configure_preflight
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.views import link_auth
@@ -314,10 +312,9 @@ def install_link_holders() -> None:
 
 
 def install_withheld_search() -> None:
-    """Let the lower layers find withheld names in shared text, delivered letters and declining companies."""
+    """Let the lower layers find withheld names in shared text, and delivered letters."""
     configure_withheld_search(find_withheld)
     configure_delivery_check(is_delivered)
-    configure_decline_check(has_declined)
 
 
 def create_mailer(house: Installation) -> mailer.Mailer:

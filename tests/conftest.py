@@ -24,7 +24,6 @@ from portal.config import ROOT
 from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.evidence.offers import configure_decline_check
 from portal.letters.preflight.mandates import configure_mandate_query
 from portal.letters.register.readers import configure_delivery_check
 from portal.members.seats.service import configure_request_revocation
@@ -147,7 +146,6 @@ def reset_application_hooks() -> Iterator[None]:
     configure_link_holders(None)
     configure_withheld_search(None)
     configure_delivery_check(None)
-    configure_decline_check(None)
     configure_request_revocation(None)
 
 

@@ -9,17 +9,25 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns.letter_options import load_letter_options
 from portal.campaigns.models import Campaign
-from portal.db import Id, Json
+from portal.db import Id, Instant, Json
 
 # These tables belong to higher layers, whose models cannot be imported here. They are only read.
-_LETTERS: Final = sa.table("letter", sa.column("id", Id), sa.column("campaign_id", Id))
-_ROUNDS: Final = sa.table(
+LETTERS: Final = sa.table(
+    "letter",
+    sa.column("id", Id),
+    sa.column("campaign_id", Id),
+    sa.column("number"),
+    sa.column("supplements", Json),
+)
+ROUNDS: Final = sa.table(
     "round",
     sa.column("id", Id),
     sa.column("letter_id", Id),
     sa.column("number"),
     sa.column("state"),
     sa.column("frame", Json),
+    sa.column("opened_at", Instant),
+    sa.column("frozen_at", Instant),
 )
 _COUNTERSIGNINGS: Final = sa.table("countersigning", sa.column("round_id", Id), sa.column("state"))
 
@@ -30,12 +38,12 @@ def has_live_round(session: Session, campaign_id: str) -> bool:
     An issued letter counts, because supplements reuse its frame. The caller locks the campaign.
     """
     is_sent_back = sa.exists().where(
-        _COUNTERSIGNINGS.c.round_id == _ROUNDS.c.id, _COUNTERSIGNINGS.c.state == "refused"
+        _COUNTERSIGNINGS.c.round_id == ROUNDS.c.id, _COUNTERSIGNINGS.c.state == "refused"
     )
     is_live = sa.exists().where(
-        _LETTERS.c.campaign_id == campaign_id,
-        _ROUNDS.c.letter_id == _LETTERS.c.id,
-        _ROUNDS.c.state.in_(("open", "carried")),
+        LETTERS.c.campaign_id == campaign_id,
+        ROUNDS.c.letter_id == LETTERS.c.id,
+        ROUNDS.c.state.in_(("open", "carried")),
         ~is_sent_back,
     )
     return bool(session.scalar(sa.select(is_live)))
@@ -46,13 +54,13 @@ def is_numbered(session: Session, letter_id: str) -> bool:
 
     The caller must check access.
     """
-    is_current = sa.and_(_ROUNDS.c.letter_id == _LETTERS.c.id, _ROUNDS.c.state.in_(("open", "carried")))
+    is_current = sa.and_(ROUNDS.c.letter_id == LETTERS.c.id, ROUNDS.c.state.in_(("open", "carried")))
     stored, frame = session.execute(
-        sa.select(Campaign.letter_options, _ROUNDS.c.frame)
-        .join_from(Campaign, _LETTERS, _LETTERS.c.campaign_id == Campaign.id)
-        .outerjoin(_ROUNDS, is_current)
-        .where(_LETTERS.c.id == letter_id)
-        .order_by(_ROUNDS.c.number.desc())
+        sa.select(Campaign.letter_options, ROUNDS.c.frame)
+        .join_from(Campaign, LETTERS, LETTERS.c.campaign_id == Campaign.id)
+        .outerjoin(ROUNDS, is_current)
+        .where(LETTERS.c.id == letter_id)
+        .order_by(ROUNDS.c.number.desc())
         .limit(1)
     ).one()
     return load_letter_options(stored if frame is None else frame.get("presentation")).numbered

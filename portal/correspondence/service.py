@@ -63,6 +63,7 @@ from portal.correspondence.visibility import (
     require_participant,
     set_member_access,
 )
+from portal.drafting.service import load_letter, may_read_letter
 from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
@@ -125,6 +126,10 @@ def get_correspondence(
     require_participant(session, act, campaign_id)
     issues = letters.list_campaign_issues(session, campaign_id)
     access = get_reader_access(session, act, campaign_id) if issues else MemberAccess.standing
+    if access is None:
+        issues = tuple(
+            row for row in issues if may_read_letter(session, act, load_letter(session, row.letter_id))
+        )
     sealed = [issue for issue in issues if issue.state in _SEALED_STATES]
     entries, demands = _load_letters(session, act, sealed, today, access)
     return CorrespondenceView(

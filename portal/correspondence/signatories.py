@@ -8,12 +8,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import has_declined
 from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.queries import get_issue_row
 from portal.members.invitations.signers import is_current_member
 from portal.members.member_merge import list_company_ids, map_merged_ids
 from portal.signoffs import tally
-from portal.signoffs.rounds.case_queries import has_declined
 
 
 @db.cached_query

@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import has_declined
 from portal.core.actor import Actor, get_code_request_id, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
@@ -15,7 +16,6 @@ from portal.correspondence import emails
 from portal.correspondence.models import Delivery, DeliveryState, MemberAccess, MemberAccessSetting
 from portal.correspondence.signatories import list_signatory_members, map_signatures
 from portal.members import service as members
-from portal.signoffs.rounds.case_queries import has_declined
 
 
 def require_participant(session: Session, act: Actor, campaign_id: str) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from itertools import chain
 
 from sqlalchemy.orm import Session
@@ -23,12 +23,15 @@ def notify_revision_published(
     subject: Mapping[str, str],
     note: str,
     letter_id: str | None = None,
+    excluded_ids: Collection[str] = (),
 ) -> None:
     """Invite the users of every member that takes part in the campaign to read a new revision.
 
     With *letter_id*, also invite the signers who hold a link to that letter, unless their member opted out.
+    The members in *excluded_ids* may not read the letter, and are not told.
     """
-    states = {entry.member_id: entry.state for entry in campaigns.list_participants(session, campaign_id)}
+    participants = campaigns.list_participants(session, campaign_id)
+    states = {entry.member_id: entry.state for entry in participants if entry.member_id not in excluded_ids}
     joined_ids = [member_id for member_id, state in states.items() if state == "joined"]
     active_ids = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
     seats = chain.from_iterable(members.get_active_seats_by_member(session, joined_ids).values())

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import list_excluded_members
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting.models import Letter, Revision
@@ -32,7 +33,7 @@ class LetterTitle:
 
 
 def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
-    """Return the letters that the actor may see in all campaigns, newest first, in at most two queries.
+    """Return the letters that the actor may see in all campaigns, newest first.
 
     Access rules are those of `list_letters`. Revision texts are not loaded, because there may be hundreds,
     each many pages long.
@@ -63,7 +64,7 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
     if not act.is_staff:
         joined_ids = campaigns.get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Letter.campaign_id.in_(joined_ids), Revision.number.is_not(None))
-    rows = session.execute(query)
+    rows = session.execute(query).all()
     return tuple(
         LetterTitle(
             letter_id,
@@ -76,4 +77,5 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
             bool(supplements),
         )
         for letter_id, campaign_id, number, abandoned_at, brief, revision, text, created, supplements in rows
+        if act.is_staff or act.member_id not in list_excluded_members(session, campaign_id, number)
     )

@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import list_excluded_members
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.annexes import assign_annex_letters
@@ -176,14 +177,24 @@ def add_letter(
 def list_letters(session: Session, act: Actor, *, campaign_id: str) -> tuple[LetterView, ...]:
     """Return the campaign's letters, newest first.
 
-    A member sees only letters that have a revision, and only after joining the campaign.
+    A member sees only those that `may_read_letter` allows.
     """
     require_permission(act, Permission.letter_read)
     campaigns.get_campaign(session, act, campaign_id)
-    if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
-        return ()
-    views = tuple(_to_letter_view(session, row) for row in _select_campaign_letters(session, campaign_id))
-    return views if act.is_staff else tuple(view for view in views if view.revisions)
+    views = (_to_letter_view(session, row) for row in _select_campaign_letters(session, campaign_id))
+    return tuple(view for view in views if may_read_letter(session, act, view))
+
+
+def may_read_letter(session: Session, act: Actor, letter: LetterView) -> bool:
+    """Return True for staff, or if the letter has a revision and the actor's member has joined its campaign.
+
+    A company that declined cannot read a follow-up, unless staff asked it about that letter.
+    """
+    return act.is_staff or (
+        letter.latest is not None
+        and campaigns.has_joined(session, letter.campaign_id, act.member_id)
+        and act.member_id not in list_excluded_members(session, letter.campaign_id, letter.number)
+    )
 
 
 def list_active_letter_ids(session: Session, campaign_id: str) -> list[str]:
@@ -205,16 +216,9 @@ def _select_campaign_letters(campaign_id: str) -> sa.Select[Letter]:
 
 
 def get_letter(session: Session, act: Actor, *, letter_id: str) -> LetterView:
-    """Return a letter, or raise `NotFound`.
-
-    A member sees it only after joining the campaign, and only if it has a revision.
-    """
+    """Return a letter. Raises `NotFound` unless `may_read_letter` allows it."""
     require_permission(act, Permission.letter_read)
-    view = load_letter(session, letter_id)
-    _require_participant(session, act, view.campaign_id)
-    if not act.is_staff and not view.revisions:
-        raise NotFound
-    return view
+    return _load_readable_letter(session, act, letter_id)
 
 
 def mark_letter_abandoned(session: Session, act: Actor, *, letter_id: str) -> None:
@@ -325,10 +329,10 @@ def load_publisher_id(session: Session, revision_id: str) -> str | None:
 
 
 def get_revision(session: Session, act: Actor, *, revision_id: str) -> RevisionView:
-    """Return a revision with its text. Raises `NotFound`, also if the member has not joined the campaign."""
+    """Return a revision with its text. Raises `NotFound` unless `may_read_letter` allows it."""
     require_permission(act, Permission.revision_read)
     view = load_revision(session, revision_id)
-    _require_participant(session, act, load_letter(session, view.letter_id).campaign_id)
+    _load_readable_letter(session, act, view.letter_id)
     return view
 
 
@@ -369,10 +373,11 @@ def compare_revisions(
 # --- Helpers ---
 
 
-def _require_participant(session: Session, act: Actor, campaign_id: str) -> None:
-    """Raise `NotFound` unless the actor is staff or their member has joined the campaign."""
-    if not (act.is_staff or campaigns.has_joined(session, campaign_id, act.member_id)):
+def _load_readable_letter(session: Session, act: Actor, letter_id: str) -> LetterView:
+    view = load_letter(session, letter_id)
+    if not may_read_letter(session, act, view):
         raise NotFound
+    return view
 
 
 def require_not_abandoned(view: LetterView) -> None:

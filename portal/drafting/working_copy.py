@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.declines import list_excluded_members
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
@@ -201,6 +202,7 @@ def publish_revision(
             subject=document.subject,
             note=note,
             letter_id=letter_id if notify_signers else None,
+            excluded_ids=list_excluded_members(session, view.campaign_id, view.number),
         )
     return revision
 

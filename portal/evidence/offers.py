@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import has_declined
 from portal.campaigns.member_emails import notify_people
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
@@ -27,9 +28,6 @@ from portal.works import service as works
 
 _MAX_PENDING: Final = 20
 """Per company and case. It bounds the storage and the emails that one link can cause."""
-
-_DeclineCheck = Callable[[Session, str, Collection[str]], bool]
-_has_declined: _DeclineCheck | None = None
 
 
 @dataclass(frozen=True)
@@ -48,16 +46,9 @@ class OfferView:
     """None unless the offer was accepted and its exhibit has not been removed."""
 
 
-def configure_decline_check(check: _DeclineCheck | None) -> None:
-    """Install `portal.signoffs.rounds.case_queries.has_declined`, which is in a higher layer."""
-    global _has_declined  # noqa: PLW0603 - set at startup, like the mailer
-    _has_declined = check
-
-
 def may_offer(session: Session, act: Actor, *, campaign_id: str) -> bool:
-    """Return False if the company's last answer in the case declined, or no check has been installed."""
-    ids = members.list_represented_ids(session, act)
-    return _has_declined is not None and not _has_declined(session, campaign_id, ids)
+    """Return False if the company's last answer in the case declined."""
+    return not has_declined(session, campaign_id, members.list_represented_ids(session, act))
 
 
 def list_own_titles(session: Session, act: Actor, *, campaign_id: str) -> list[str] | None:

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import find_cutoff
 from portal.campaigns.sharing import is_withheld
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
@@ -25,6 +26,7 @@ from portal.evidence.validation import validate_texts
 from portal.lib.pdf.image_resize import resize_to_jpeg
 from portal.lib.pdf.images import UnusableImageError, describe_image
 from portal.lib.storage.store import FileStore
+from portal.members import service as members
 
 MAX_EXHIBIT_BYTES = 50 << 20
 MAX_PRINT_SIZE = (900, 600)
@@ -56,6 +58,7 @@ class ExhibitView:
     addressee_only: bool = False
     edited_at: datetime | None = None
     offered_by: str | None = None
+    added_at: datetime | None = None
 
 
 @dataclass(frozen=True)
@@ -293,8 +296,14 @@ def is_shared(session: Session, act: Actor, view: ExhibitView) -> bool:
     """Return False if the exhibit's description has a name or title that is withheld from the actor.
 
     Another company's offer is never shared: its file, file name and work can all identify the company.
+    A company that declined does not see the exhibits that staff added afterwards, until it is asked again.
     """
-    if view.offered_by not in {None, act.member_id} and not act.is_staff:
+    if act.is_staff:
+        return True
+    if view.offered_by not in {None, act.member_id}:
+        return False
+    cutoff = find_cutoff(session, view.campaign_id, tuple(members.list_represented_ids(session, act)))
+    if cutoff and view.added_at and view.added_at > cutoff and view.offered_by is None:
         return False
     texts = [view.title, view.note, view.url, view.prompt, view.product, view.file_name]
     return not is_withheld(session, act, view.campaign_id, {"work": view.work, "texts": texts})
@@ -363,4 +372,5 @@ def _to_view(row: Exhibit) -> ExhibitView:
         row.addressee_only,
         row.edited_at,
         row.offered_by,
+        row.added_at,
     )

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.signoffs.models import Decision, RollEntry, Round, Signoff
+from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.requests.models import select_case_letters
 
 
@@ -28,19 +28,6 @@ def list_roll_names(session: Session, campaign_id: str) -> frozenset[tuple[str, 
 def list_frames(session: Session, campaign_id: str) -> Sequence[Mapping[str, Any]]:
     """Return the frame of every round of the case."""
     return session.scalars(sa.select(Round.frame).where(_is_in_case(campaign_id))).all()
-
-
-def has_declined(session: Session, campaign_id: str, member_ids: Collection[str]) -> bool:
-    """Return True if the last answer under any of one company's IDs declined. Withdrawals are ignored."""
-    last_answer = session.scalar(
-        sa.select(Signoff.decision)
-        .join(Round, Round.id == Signoff.round_id)
-        .where(_is_in_case(campaign_id), Signoff.decision != Decision.withdraw)
-        .where(Signoff.member_id.in_(member_ids))
-        .order_by(Signoff.at.desc(), Signoff.id.desc())
-        .limit(1)
-    )
-    return last_answer is Decision.decline
 
 
 def _is_in_case(campaign_id: str) -> sa.ColumnElement[bool]:

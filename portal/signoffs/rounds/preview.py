@@ -16,6 +16,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import list_excluded_members
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.i18n.dates import get_country_time_zone
@@ -174,7 +175,7 @@ def preview_round(
         ),
         absent=_list_ineligible_members(
             session,
-            letter.campaign_id,
+            letter,
             {line.member_id for line in lines},
             {line.member_id for line in candidates},
         ),
@@ -239,12 +240,15 @@ _INELIGIBILITY_REASONS = {
 
 
 def _list_ineligible_members(
-    session: Session, campaign_id: str, roll: set[str], candidates: set[str]
+    session: Session, letter: drafting.LetterView, roll: set[str], candidates: set[str]
 ) -> tuple[IneligibleMember, ...]:
+    excluded_ids = list_excluded_members(session, letter.campaign_id, letter.number)
+    reasons = dict.fromkeys(excluded_ids, msg("declined to sign an earlier letter"))
+    reasons |= dict.fromkeys(candidates, msg("has no signer or user to ask"))
     absent = [
         participant
-        for participant in campaigns.list_participants(session, campaign_id)
-        if (participant.state != "joined" or participant.member_id in candidates)
+        for participant in campaigns.list_participants(session, letter.campaign_id)
+        if (participant.state != "joined" or participant.member_id in reasons)
         and participant.member_id not in roll
     ]
     registry = members.load_members(session, [participant.member_id for participant in absent])
@@ -255,9 +259,7 @@ def _list_ineligible_members(
                     participant.member_id,
                     registry[participant.member_id].names,
                     registry[participant.member_id].reading,
-                    msg("has no signer or user to ask")
-                    if participant.member_id in candidates
-                    else _INELIGIBILITY_REASONS[str(participant.state)],
+                    reasons.get(participant.member_id) or _INELIGIBILITY_REASONS[str(participant.state)],
                     participant.answered_at or participant.invited_at,
                     participant.reason,
                 )

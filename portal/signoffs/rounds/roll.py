@@ -10,6 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import list_excluded_members
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.permissions import Role
@@ -40,7 +41,8 @@ def build_roll(
     """Build the roll from the members that have joined and those in *also*.
 
     *include_invited* adds the members that have not answered their invitation. A supplement's roll excludes
-    members that signed the original letter (invariant 1).
+    members that signed the original letter (invariant 1). A company that declined is on a follow-up's roll
+    only if staff ask it, through *also*.
     """
     states = {"joined", "invited"} if include_invited else {"joined"}
     signed = set(letter.supplements.signed if letter.supplements else ())
@@ -49,6 +51,7 @@ def build_roll(
         for participant in campaigns.list_participants(session, letter.campaign_id)
         if participant.state in states
     }
+    participant_ids -= list_excluded_members(session, letter.campaign_id, letter.number)
     return build_roll_lines(session, letter.campaign_id, sorted({*participant_ids, *also} - signed))
 
 

@@ -1,0 +1,97 @@
+"""Find the companies that declined to sign, and what the case keeps from them. Nothing here checks access.
+
+A company has declined if that was its last answer in the case, under any of its merged IDs. Withdrawals are
+ignored. It can read what it was asked about, but nothing that came later, which may describe the replies.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from datetime import datetime
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns.signing_rounds import LETTERS, ROUNDS
+from portal.db import Id, Instant
+from portal.members.member_merge import map_merged_ids
+
+# These tables belong to higher layers, whose models cannot be imported here. They are only read.
+_ROLL: Final = sa.table("roll_entry", sa.column("round_id", Id), sa.column("member_id", Id))
+_REQUESTS: Final = sa.table("signature_request", sa.column("letter_id", Id), sa.column("member_id", Id))
+_SIGNOFFS: Final = sa.table(
+    "signoff",
+    sa.column("id", Id),
+    sa.column("round_id", Id),
+    sa.column("member_id", Id),
+    sa.column("decision"),
+    sa.column("at", Instant),
+)
+_CASE_ROUNDS: Final = ROUNDS.join(LETTERS, LETTERS.c.id == ROUNDS.c.letter_id)
+_IS_ROLL_OF_ROUND: Final = _ROLL.c.round_id == ROUNDS.c.id
+
+
+def has_declined(session: Session, campaign_id: str, member_ids: Collection[str]) -> bool:
+    """Return True if the company with these IDs has declined."""
+    return _find_decline_time(session, campaign_id, tuple(member_ids)) is not None
+
+
+@db.cached_query
+def find_cutoff(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> datetime | None:
+    """Return when a company declined or, if later, was last asked to sign. None if it has not declined."""
+    if (declined_at := _find_decline_time(session, campaign_id, member_ids)) is None:
+        return None
+    query = sa.select(ROUNDS.c.opened_at).select_from(_CASE_ROUNDS.join(_ROLL, _IS_ROLL_OF_ROUND))
+    query = query.where(LETTERS.c.campaign_id == campaign_id, _ROLL.c.member_id.in_(member_ids))
+    return max([declined_at, *session.scalars(query)])
+
+
+@db.cached_query
+def list_excluded_members(session: Session, campaign_id: str, letter_number: int) -> frozenset[str]:
+    """Return the current IDs of the companies that have declined and were not asked about this follow-up.
+
+    A follow-up is any letter after an issued one. A supplement counts as the letter that it repeats.
+    """
+    if letter_number == 1:
+        return frozenset()
+    in_case = LETTERS.c.campaign_id == campaign_id
+    letters = {row.number: row for row in session.execute(sa.select(LETTERS).where(in_case))}
+    letter = original = letters[letter_number]
+    query = sa.select(ROUNDS.c.id, ROUNDS.c.frozen_at, LETTERS.c.number).select_from(_CASE_ROUNDS)
+    rounds = {row.id: row for row in session.execute(query.where(in_case))}
+    if letter.supplements:
+        original = letters[rounds[letter.supplements["round_id"]].number]
+    if not any(row.frozen_at and row.number < original.number for row in rounds.values()):
+        return frozenset()
+    merged = map_merged_ids(session)
+    answers = reversed(session.execute(_select_answers(campaign_id)).all())
+    decisions = {merged.get(answer.member_id, answer.member_id): answer.decision for answer in answers}
+    asked = {merged.get(key, key) for key in session.scalars(_select_asked({letter.id, original.id}))}
+    return frozenset(key for key, decision in decisions.items() if decision == "decline") - asked
+
+
+@db.cached_query
+def _find_decline_time(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> datetime | None:
+    query = _select_answers(campaign_id).where(_SIGNOFFS.c.member_id.in_(member_ids))
+    last = session.execute(query.limit(1)).first()
+    return last.at if last and last.decision == "decline" else None
+
+
+def _select_answers(campaign_id: str) -> sa.Select[Any, Any, Any]:
+    """Select the case's answers, newest first."""
+    return (
+        sa.select(_SIGNOFFS.c.member_id, _SIGNOFFS.c.decision, _SIGNOFFS.c.at)
+        .select_from(_CASE_ROUNDS.join(_SIGNOFFS, _SIGNOFFS.c.round_id == ROUNDS.c.id))
+        .where(LETTERS.c.campaign_id == campaign_id, _SIGNOFFS.c.decision != "withdraw")
+        .order_by(_SIGNOFFS.c.at.desc(), _SIGNOFFS.c.id.desc())
+    )
+
+
+def _select_asked(letter_ids: Collection[str]) -> sa.CompoundSelect[Any]:
+    """Select the members that were asked to sign these letters, or by personal link to comment on them."""
+    return sa.union(
+        sa.select(_ROLL.c.member_id).where(_IS_ROLL_OF_ROUND, ROUNDS.c.letter_id.in_(letter_ids)),
+        sa.select(_REQUESTS.c.member_id).where(_REQUESTS.c.letter_id.in_(letter_ids)),
+    )

@@ -1,0 +1,171 @@
+"""A company that declined learns nothing later that is not public, even if it has users."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.core.errors import NotFound
+from portal.correspondence import service
+from portal.drafting import service as drafting
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.search import list_letter_titles
+from portal.evidence import service as evidence
+from portal.letters import supplements
+from portal.sending.review import build_review
+from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.queries import get_roll
+from tests.application.small_app import client_of
+from tests.signoffs.scenario import AT, DEADLINE
+from tests.support.audit.readers import crawl
+from tests.support.queued_mail import list_mail
+
+DECLINER, SILENT = 3, 4
+SECRET = "The recipient rejected everything"
+
+
+def decline(issued):
+    """Have a company decline a supplement to the first letter."""
+    issued.start_supplement()
+    issued.scenario.open("1")
+    issued.scenario.sign(DECLINER, "decline", reason="No.")
+
+
+def draft_follow_up(issued):
+    scenario = issued.scenario
+    document = db.fetch(drafting.load_revision, issued.round.revision_id).document
+    document = replace(document, subject=dict.fromkeys(document.subject, SECRET))
+    letter = db.run(create_follow_up_letter, scenario.staff, letter_id=issued.letter.letter_id, text=document)
+    scenario.letter_id = letter.id
+    return scenario.publish(SECRET)
+
+
+def add_exhibit(issued, hours):
+    scenario = issued.scenario
+    return db.run(
+        evidence.add_exhibit,
+        scenario.at(scenario.staff, scenario.staff.at + timedelta(hours=hours)),
+        campaign_id=scenario.campaign_id,
+        title={"en": SECRET},
+        captured_at=AT - timedelta(days=1),
+        data=f"clip {hours}".encode(),
+        file_name="clip.mp4",
+        files=issued.installation.files,
+    )
+
+
+def can_read(issued, member, revision):
+    """Return whether the member can read the letter, after checking that every query agrees."""
+    act, case = issued.member(member), {"campaign_id": issued.scenario.campaign_id}
+    results = {
+        revision.letter_id in [letter.id for letter in db.read(drafting.list_letters, act, **case)],
+        revision.letter_id in [title.id for title in db.read(list_letter_titles, act)],
+    }
+    for query, ids in (
+        (drafting.get_letter, {"letter_id": revision.letter_id}),
+        (drafting.get_revision, {"revision_id": revision.id}),
+    ):
+        try:
+            results.add(bool(db.read(query, act, **ids)))
+        except NotFound:
+            results.add(False)
+    (result,) = results
+    return result
+
+
+def is_on_roll(issued, member):
+    roll = db.fetch(get_roll, issued.scenario.round.id)
+    return issued.scenario.member_ids[member] in [line.member_id for line in roll]
+
+
+@pytest.mark.both_databases
+def test_follow_up_is_neither_shown_nor_sent_to_a_company_that_declined(issued):
+    scenario = issued.scenario
+    decline(issued)
+    revision = draft_follow_up(issued)
+    assert (can_read(issued, DECLINER, revision), can_read(issued, SILENT, revision)) == (False, True)
+    assert can_read(issued, DECLINER, db.fetch(drafting.load_revision, issued.round.revision_id))
+    told = [
+        context["member"]["en"] for _, context in list_mail("drafting/published") if SECRET in str(context)
+    ]
+    assert sorted(told) == [f"Company {number}, Inc." for number in (0, 1, 2, 4, 5)]
+
+    review = db.read(build_review, scenario.staff, letter_id=revision.letter_id, signers=[])
+    assert len(review.lines) == 5
+    terms = signoffs.RoundTerms(DEADLINE, signoffs.Visibility.nothing, 1)
+    preview = db.read(
+        signoffs.preview_round, scenario.staff, letter_id=revision.letter_id, rule="1", terms=terms
+    )
+    assert [(entry.member_id, str(entry.why)) for entry in preview.absent] == [
+        (scenario.member_ids[DECLINER], "declined to sign an earlier letter")
+    ]
+    scenario.open("1")
+    assert (is_on_roll(issued, DECLINER), is_on_roll(issued, SILENT)) == (False, True)
+
+
+def test_staff_can_ask_a_company_that_declined_to_sign_the_follow_up(issued):
+    scenario = issued.scenario
+    decline(issued)
+    revision = draft_follow_up(issued)
+    scenario.open("1", also=[scenario.member_ids[DECLINER]])
+    assert is_on_roll(issued, DECLINER)
+    assert can_read(issued, DECLINER, revision)
+
+
+def test_issued_follow_up_and_its_supplement_stay_hidden_from_a_company_that_declined(issued):
+    scenario = issued.scenario
+    decline(issued)
+    draft_follow_up(issued)
+    follow_up = issued.issue_with(0)
+    scenario.letter_id = issued.run(supplements.start_supplement, issue_id=follow_up.id)
+    revision = db.fetch(drafting.load_latest_revision, scenario.letter_id)
+    assert (can_read(issued, DECLINER, revision), can_read(issued, SILENT, revision)) == (False, True)
+    view = db.read(service.get_correspondence, issued.member(DECLINER), campaign_id=scenario.campaign_id)
+    assert [entry.issue.id for entry in view.issues] == [issued.letter.id]
+
+
+def test_company_that_declined_an_unissued_letter_is_asked_about_the_next(database, make_scenario):
+    scenario = make_scenario(6, officers=1)
+    document = db.fetch(drafting.load_revision, scenario.open().revision_id).document
+    scenario.sign(DECLINER, "decline", reason="No.")
+    scenario.letter_id = db.run(
+        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=document
+    ).id
+    scenario.publish()
+    assert len(db.fetch(get_roll, scenario.open().id)) == 6
+
+
+def test_later_exhibit_is_hidden_from_a_company_that_declined_until_it_is_asked_again(issued):
+    scenario = issued.scenario
+
+    def find_last_id(member):
+        return db.read(evidence.list_exhibits, issued.member(member), campaign_id=scenario.campaign_id)[-1].id
+
+    earlier = add_exhibit(issued, hours=-1)
+    decline(issued)
+    later = add_exhibit(issued, hours=1)
+    assert (find_last_id(DECLINER), find_last_id(SILENT)) == (earlier.id, later.id)
+    with pytest.raises(NotFound):
+        db.read(evidence.get_exhibit, issued.member(DECLINER), exhibit_id=later.id)
+    draft_follow_up(issued)
+    scenario.staff = scenario.at(scenario.staff, scenario.staff.at + timedelta(hours=2))
+    scenario.open("1", also=[scenario.member_ids[DECLINER]])
+    assert find_last_id(DECLINER) == later.id
+
+
+@pytest.mark.integration
+def test_no_page_shows_the_follow_up_to_a_company_that_declined(app_and_letter):
+    app, issued = app_and_letter
+    decline(issued)
+    add_exhibit(issued, hours=1)
+    revision = draft_follow_up(issued)
+    issued.scenario.open("1")
+    starts = ["/", "/search?q=recipient", f"/drafts/{revision.letter_id}", f"/revisions/{revision.id}"]
+
+    def find_pages(member):
+        pages = crawl(client_of(app, issued.member(member)), starts, full=False)
+        return [url for url, response in pages if SECRET.encode() in response.data]
+
+    assert find_pages(DECLINER) == []
+    assert find_pages(SILENT)
