@@ -18,7 +18,7 @@ from datetime import datetime
 from hashlib import sha256
 from typing import Any, Final
 
-from asn1crypto import cms, pem, tsp
+from asn1crypto import cms, parser, pem, tsp
 from asn1crypto import x509 as asn1_x509
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature
@@ -275,12 +275,7 @@ def _check_encoding(der: bytes, info: Any, signer: Any, pinned: PinnedCertificat
 
 def _encode_tlv(tag: int, *parts: bytes) -> bytes:
     """Encode a DER value (X.690 §8.1, §10.1): tag, minimal length, contents."""
-    content = b"".join(parts)
-    length = len(content)
-    if length < 0x80:
-        return bytes((tag, length)) + content
-    size = (length.bit_length() + 7) // 8
-    return bytes((tag, 0x80 | size)) + length.to_bytes(size, "big") + content
+    return bytes(parser.emit(class_=tag >> 6, method=tag >> 5 & 1, tag=tag & 0x1F, contents=b"".join(parts)))
 
 
 def _read_timestamp(signer: Any) -> str | None:

@@ -37,7 +37,6 @@ class SmtpConnection(smtplib.SMTP):
             raw_socket = socket.create_connection((host, port), timeout)
         else:
             raw_socket = open_socket(host, port, reach=self._policy, seconds=timeout)
-            raw_socket.settimeout(timeout)
         return self._tls.wrap_socket(raw_socket, server_hostname=host) if self._tls else raw_socket
 
     def submit(self, message: EmailMessage) -> None:
