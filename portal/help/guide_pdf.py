@@ -26,7 +26,15 @@ from portal.letters.pdf.page_template import (
     build_paragraph,
     build_small_text,
 )
-from portal.lib.pdf.canvas import GREY, HAIRLINE_GREY, Colour, PdfCanvas, get_sans_family, get_serif_family
+from portal.lib.pdf.canvas import (
+    GREY,
+    HAIRLINE_GREY,
+    Colour,
+    PdfCanvas,
+    format_rgb,
+    get_sans_family,
+    get_serif_family,
+)
 from portal.lib.pdf.images import PngImage
 from portal.lib.pdf.metadata import PdfMetadata, StructureNode
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PlacedBlock, draw_pages, paginate_blocks
@@ -239,7 +247,7 @@ def _draw_contents(
 def _draw_leader(canvas: PdfCanvas, left: float, right: float, y: float) -> None:
     """Draw the dot leader between a title and its page number, marked as an artifact."""
     if right > left:
-        rgb = _format_rgb(HAIRLINE_GREY)
+        rgb = format_rgb(HAIRLINE_GREY)
         with canvas.artifact():
             canvas.put(
                 f"q {rgb} RG 1 J 1.1 w [0 4] 0 d {left:.2f} {y + 1.2:.2f} m {right:.2f} {y + 1.2:.2f} l S Q"
@@ -340,9 +348,9 @@ def _draw_note(texts: Sequence[str], language: str) -> DrawingBlock:
     def paint(canvas: PdfCanvas, x: float, top: float) -> None:
         with canvas.artifact():
             canvas.put(
-                f"{_format_rgb(NOTE_BACKGROUND)} rg {x:.2f} {top - height:.2f} {WIDTH:.2f} {height:.2f} re f"
+                f"{format_rgb(NOTE_BACKGROUND)} rg {x:.2f} {top - height:.2f} {WIDTH:.2f} {height:.2f} re f"
             )
-            canvas.put(f"{_format_rgb(INK)} rg {x:.2f} {top - height:.2f} 2.4 {height:.2f} re f")
+            canvas.put(f"{format_rgb(INK)} rg {x:.2f} {top - height:.2f} 2.4 {height:.2f} re f")
         y = top - pad
         for text_lines in wrapped:
             with canvas.marked(canvas.tags.root.add("P", language=language)):
@@ -373,17 +381,13 @@ def _lay_out_figure(block: HelpBlock, state: _LayoutState) -> Iterator[FlowBlock
             canvas.draw_image(x + left, top - height, width, height, image.picture, part=image.part)
         with canvas.artifact():
             canvas.put(
-                f"{_format_rgb(HAIRLINE_GREY)} RG 0.6 w "
+                f"{format_rgb(HAIRLINE_GREY)} RG 0.6 w "
                 f"{x + left:.2f} {top - height:.2f} {width:.2f} {height:.2f} re S"
             )
 
     caption = get_guide_label("figure", language, n=state.figures, caption=block.text)
     yield DrawingBlock(height, paint, before=7, after=4, keep=True)
     yield build_small_text(caption, language, tag="Caption", colour=GREY, align="left", after=12, whole=True)
-
-
-def _format_rgb(colour: Colour) -> str:
-    return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"
 
 
 def _draw_header_and_footer(title: str, language: str, canvas: PdfCanvas, page: int, pages: int) -> None:

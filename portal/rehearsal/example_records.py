@@ -13,7 +13,7 @@ from portal.campaigns.service import LetterOptions
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.dates import get_babel_locale
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.statements import is_statement
 from portal.drafting.composition.brief import Brief
 from portal.drafting.text.document import Document
@@ -152,9 +152,7 @@ def _build_letter(example: ExampleLetter, approved: int, day: date, signed_at: s
         quorum=_build_quorum(approved, document.languages),
         order={
             "rule": example.order_rule.value,
-            "sentence": _render_translations(
-                names.describe_order_rule(example.order_rule), document.languages
-            ),
+            "sentence": names.describe_order_rule(example.order_rule).render_by_language(document.languages),
         },
         mandate={"text": mandate, "digest": digest_of(mandate)},
         log={"origin": "log.alliance.example", "vkey": "log.alliance.example+00000000+example"},
@@ -182,7 +180,7 @@ def _build_quorum(approved: int, languages: Sequence[str]) -> Mapping[str, Any]:
     rule = rules.parse_rule(QUORUM)
     return {
         "rule": rule,
-        "sentence": _render_translations(rules.describe_quorum_rule(rule), languages),
+        "sentence": rules.describe_quorum_rule(rule).render_by_language(languages),
         "verdict": "reached",
         "tally": {
             "roll": approved + UNANSWERED,
@@ -192,10 +190,6 @@ def _build_quorum(approved: int, languages: Sequence[str]) -> Mapping[str, Any]:
             "unanswered": UNANSWERED,
         },
     }
-
-
-def _render_translations(message: LazyMessage, languages: Sequence[str]) -> dict[str, str]:
-    return {language: message.render(language) for language in languages}
 
 
 def _build_roll_member(entry: Mapping[str, Any]) -> RollMember:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any, Final
@@ -106,18 +105,18 @@ def _collect_files(
         receipts = signoffs.get_round_receipts(session, act, round_id=issue.round_id, vkey=house.log_key.vkey)
         for signoff in tally.list_signoff_history(session, issue.round_id):
             path = f"{folder}/association/answers/{signoff.id}.json"
-            paths[path] = partial(_dump_json, receipts[signoff.id])
+            paths[path] = partial(archive.dump_json, receipts[signoff.id])
             answers.append(_describe_answer(session, act, issue, signoff, path))
     answers.sort(key=lambda event: event.at)
     if records := mandates.list_mandate_records(session, act, campaign_id=campaign_id):
-        paths["mandates.json"] = partial(_dump_json, records)
+        paths["mandates.json"] = partial(archive.dump_json, records)
     if opinions := mandates.list_opinion_records(session, act, campaign_id=campaign_id):
-        paths["opinions.json"] = partial(_dump_json, opinions)
+        paths["opinions.json"] = partial(archive.dump_json, opinions)
     for exhibit in evidence.list_exhibits(session, act, campaign_id=campaign_id):
         name = f"exhibits/exhibit-{exhibit.number:03d}{archive.get_safe_extension(exhibit.file_name)}"
         if not any(path.endswith(name) for path in paths):  # No letter encloses it.
             paths[name] = partial(house.files.get, exhibit.sha256)
-            paths[f"{name}.json"] = partial(_dump_json, vars(exhibit))
+            paths[f"{name}.json"] = partial(archive.dump_json, vars(exhibit))
     for event in (*chronology.events, *answers):
         paths |= {
             _get_attachment_path(file): partial(house.files.get, file.digest) for file in event.files if file
@@ -173,10 +172,6 @@ def _iter_status(session: Session, act: Actor, chronology: Chronology) -> Iterat
             yield msg("Regarding %(reference)s: %(said)s", reference=issue.reference, said=message)
     for status in chronology.view.demands:
         yield from narrative.iter_demand_history(status, chronology, today)
-
-
-def _dump_json(value: object) -> bytes:
-    return json.dumps(value, ensure_ascii=False, indent=1, sort_keys=True, default=str).encode()
 
 
 def _get_attachment_path(file: Attachment) -> str:

@@ -7,6 +7,7 @@ zlib version, the date or the machine.
 from __future__ import annotations
 
 import io
+import json
 import re
 import zipfile
 from collections.abc import Callable, Iterable, Mapping
@@ -80,6 +81,11 @@ def get_safe_extension(file_name: str) -> str:
     """Return the file name's extension in lower case, with its dot, or "" unless it is alphanumeric."""
     match = re.search(r"\.([A-Za-z0-9]{1,8})$", file_name)
     return f".{match[1].lower()}" if match else ""
+
+
+def dump_json(value: object) -> bytes:
+    """Return *value* as a readable JSON file with sorted keys. Other types, such as times, become strings."""
+    return json.dumps(value, ensure_ascii=False, indent=1, sort_keys=True, default=str).encode()
 
 
 def build_readme(

@@ -6,7 +6,6 @@ member may share and its own receipt.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
@@ -129,7 +128,7 @@ def _collect_staff_files(
     session: Session, act: Actor, issue: IssueView, house: Installation
 ) -> dict[str, Fetch]:
     record = service.get_full_record(session, act, issue.id)
-    paths: dict[str, Fetch] = {"association/record.full.json": partial(_dump_json, record)}
+    paths: dict[str, Fetch] = {"association/record.full.json": partial(archive.dump_json, record)}
     paths["association/certificate.pdf"] = partial(_render_certificate, house, record)
     paths |= _collect_receipts(session, act, issue, house)
     return paths | _collect_exhibits(session, act, issue, house, "association/exhibits", is_public=False)
@@ -159,9 +158,9 @@ def _collect_own_receipt(
     proof = signoffs.get_proof_document(session, act, signoff_id=signoff_id, vkey=house.log_key.vkey)
     if proof is None:
         document = signoffs.get_receipt(session, act, signoff_id=signoff_id).document
-        return {f"{stem}.json": partial(_dump_json, document)}
+        return {f"{stem}.json": partial(archive.dump_json, document)}
     pdf = partial(render_receipt_pdf, proof, act.language)
-    return {f"{stem}.proof.json": partial(_dump_json, proof), f"{stem}.pdf": pdf}
+    return {f"{stem}.proof.json": partial(archive.dump_json, proof), f"{stem}.pdf": pdf}
 
 
 def _render_certificate(house: Installation, record: Mapping[str, Any]) -> bytes:
@@ -183,7 +182,7 @@ def _collect_edition_files(house: Installation, view: EditionView, issue: IssueV
         paths[f"{name}/schedule.{name}.xlsx"] = build_workbook
     return paths | {
         f"{name}/letter.{name}.pdf": partial(house.files.get, view.file_digest),
-        f"{name}/record.{name}.json": partial(_dump_json, projection),
+        f"{name}/record.{name}.json": partial(archive.dump_json, projection),
     }
 
 
@@ -219,7 +218,7 @@ def _collect_receipts(
         *((f"supporter-{n:04d}", supporter.line, supporter.signoff) for n, supporter in supporters),
     ):
         name = archive.sanitize_file_name(f"{prefix}-{line.names.get('en', '')}")
-        paths[f"association/receipts/{name}.json"] = partial(_dump_json, receipts[signoff.id])
+        paths[f"association/receipts/{name}.json"] = partial(archive.dump_json, receipts[signoff.id])
     return paths
 
 
@@ -237,7 +236,3 @@ def _collect_exhibits(
         for exhibit in exhibits
         if exhibit.number in numbers and evidence.is_shared(session, act, exhibit)
     }
-
-
-def _dump_json(value: Any) -> bytes:
-    return json.dumps(value, ensure_ascii=False, indent=1, sort_keys=True).encode()
