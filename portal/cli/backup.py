@@ -12,8 +12,10 @@ from portal.cli.base import (
     exit_with_error,
     exit_with_message,
     get_command_actor,
+    get_settings,
     get_terminal_language,
     group,
+    load_installation,
     print_error,
     print_message,
     require_database,
@@ -45,13 +47,12 @@ def backup(file: Path, keys: Path | None) -> None:
     from portal.ops.backup.create import create_backup
     from portal.ops.backup.schedule import describe_backup
     from portal.ops.status.records import Operation, save_record
-    from portal.web.installation import current_installation
 
     require_database()
     act = get_command_actor()
     try:
         passphrase = _read_passphrase(keys)
-        result = create_backup(file, act, house=current_installation(), passphrase=passphrase)
+        result = create_backup(file, act, house=load_installation(), passphrase=passphrase)
     except PortalError as error:
         exit_with_error(error)
     except OSError as error:
@@ -100,11 +101,10 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
     from portal.cli.verify import extract_checkpoint
     from portal.ops.backup.recovery import recover_from_backup
     from portal.ops.backup.restore import InconsistentBackupError, restore_backup
-    from portal.web.installation import current_installation
 
     require_readable(file, checkpoint)
     newest = extract_checkpoint(checkpoint) if checkpoint else None
-    act, house = get_command_actor(), current_installation()
+    act, house = get_command_actor(), load_installation()
     recovered = None
     try:
         passphrase = _read_passphrase(keys)
@@ -215,10 +215,9 @@ def _report_recovery(result: RecoveryResult) -> None:
 
 
 def _read_passphrase(path: Path | None) -> str | None:
-    from portal.web.installation import current_installation
 
     if path is None:
-        return current_installation().settings.backup_passphrase or None
+        return get_settings().backup_passphrase or None
     require_readable(path)
     return path.read_text(encoding="utf-8").rstrip("\r\n")
 

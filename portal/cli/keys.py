@@ -15,6 +15,7 @@ from portal.cli.base import (
     get_command_actor,
     get_settings,
     group,
+    load_installation,
     print_error,
     print_message,
     require_database,
@@ -177,10 +178,9 @@ def attest() -> None:
     """
     from portal import db
     from portal.audit import attestation, log
-    from portal.web.installation import current_installation
 
     require_database()
-    installation, act = current_installation(), get_command_actor()
+    installation, act = load_installation(), get_command_actor()
     if not installation.attesters:
         exit_with_message(
             msg(
