@@ -34,14 +34,14 @@ def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
         Lane.slow,
         "api.revoke",
         every=hour,
-        run=_revoke_tokens,
+        run=partial(db.run, tokens.revoke_compromised_tokens),
         due=partial(db.read, tokens.has_compromised_tokens),
     )
     jobs.add_periodic(
         Lane.slow,
         "api.sweep",
         every=hour,
-        run=_delete_saved_responses,
+        run=partial(db.run, idempotency.delete_expired_responses),
         due=partial(db.read, idempotency.has_expired_responses),
     )
 
@@ -57,11 +57,3 @@ def get_task_handlers(installation: Installation) -> dict[str, TaskHandler]:
 
 def _queue_webhooks(act: Actor) -> None:
     db.run(delivery.enqueue_webhooks, act)
-
-
-def _revoke_tokens(act: Actor) -> None:
-    db.run(tokens.revoke_compromised_tokens, act)
-
-
-def _delete_saved_responses(act: Actor) -> None:
-    db.run(idempotency.delete_expired_responses, act)

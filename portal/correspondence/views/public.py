@@ -154,19 +154,16 @@ def press_kit(reference: str) -> ResponseReturnValue:
 def early_kit(issue_id: str) -> ResponseReturnValue:
     """Download the press kit for staff to distribute under embargo."""
     page = db.read(letters.preview_public_letter, current_actor(), issue_id=issue_id)
-    return _send_press_kit(page, _suggest_press_text(page, get_letter_deliveries(issue_id).is_delivered))
+    is_delivered = get_letter_deliveries(issue_id).is_delivered
+    return _send_press_kit(page, db.fetch(press.suggest_press_text, page, is_delivered))
 
 
 @bp.app_template_global("preview_press_statement")
 def _preview_press_statement(issue_id: str, is_delivered: bool) -> tuple[press_text.PressText, Document]:
     """Return the saved or suggested prose, and the whole statement, as they would be published."""
     page = db.read(letters.preview_public_letter, current_actor(), issue_id=issue_id)
-    text = db.fetch(press.load_press_text, page, _suggest_press_text(page, is_delivered))
+    text = db.fetch(press.load_press_text, page, db.fetch(press.suggest_press_text, page, is_delivered))
     return text, press.build_press_statement(press.build_public_case(page), text.texts)
-
-
-def _suggest_press_text(page: PublicLetterPage, is_delivered: bool) -> press_text.PressText:
-    return db.fetch(press.suggest_press_text, page, is_delivered)
 
 
 @route(bp, "/issues/<issue_id>/publication", Permission.letter_publish, methods=("GET", "POST"))
