@@ -2,14 +2,17 @@
 
 import ast
 import re
+from functools import cache
+from pathlib import Path
 from typing import NamedTuple
 
 import jinja2
 import pytest
-from jinja2 import nodes
+from jinja2 import meta, nodes
 
 from portal import db
 from portal.config import ROOT
+from portal.core.i18n.dates import DateStyle
 from portal.notifications import mailer, outbox
 from portal.notifications.content import rendering
 from portal.notifications.declarations import EMAILS
@@ -89,6 +92,24 @@ SENDER = re.compile(r"\b_?(notify_\w+|\w+_email|(enqueue|build)_message|_queue|M
 PARTIAL_NAMES = {"send_account_email": "identity/", "notify_link_event": "identity/company_"}
 """Functions whose fourth argument is the end of the name."""
 
+CONTEXT_MODULES = {
+    "correspondence": ["campaigns/member_emails.py", "correspondence/emails.py"],
+    "drafting": ["campaigns/member_emails.py", "drafting/discussion/policy.py"],
+    "evidence": ["campaigns/member_emails.py"],
+    "identity": ["identity/people/emails.py"],
+    "letters": ["signoffs/emails.py", "letters/register/emails.py"],
+    "signoffs": ["signoffs/emails.py"],
+}
+"""The modules that add values to the emails in each folder, apart from the one that queues the email."""
+
+PASSED_THROUGH = {
+    "identity/company_linked": {"host"},
+    "identity/company_unlinked": {"host"},
+    "members/authority": {"until"},
+    "signoffs/receipt": {"decision", "signoff_id"},
+}
+"""Values that the function that queues an email gets from its callers."""
+
 
 class Use(NamedTuple):
     name: str
@@ -155,6 +176,45 @@ def test_repeatable_email_identifies_its_event(uses):
     once = {name for name, email in EMAILS.items() if email.once_per_round}
     dropped = [use for use in uses if use.lacks_event and use.name not in once]
     assert not dropped, "a second email would be dropped: pass about=<event id>, or declare once_per_round"
+
+
+@cache
+def list_context_keys(path):
+    """Return the keys that a module puts in any dictionary or passes to a function that queues an email."""
+    keys = set()
+    for node in ast.walk(ast.parse(Path(path).read_text("utf-8"))):
+        match node:
+            case ast.Dict():
+                keys |= {key.value for key in node.keys if isinstance(key, ast.Constant)}
+            case ast.Subscript(_, ast.Constant(key), ast.Store()):
+                keys.add(key)
+            case ast.Call(ast.Name(function) | ast.Attribute(_, function)) if SENDER.match(f"{function}("):
+                keys |= {keyword.arg for keyword in node.keywords}
+    return keys
+
+
+def list_required_values(name):
+    """Return the values that a template uses without a default."""
+    environment = rendering._get_environment(DateStyle("en", "UTC"))
+    tree = environment.parse((rendering.TEMPLATES / f"{name}.txt").read_text("utf-8"))
+    guards = [
+        node for node in tree.find_all((nodes.Filter, nodes.Test)) if node.name in {"default", "defined"}
+    ]
+    optional = {node.node.name for node in guards if isinstance(node.node, nodes.Name)}
+    assigned = {node.name for node in tree.find_all(nodes.Name) if node.ctx == "store"}
+    return meta.find_undeclared_variables(tree) - optional - assigned
+
+
+def test_each_value_that_a_template_needs_is_set_where_it_is_queued(uses):
+    """A missing value would fail only on delivery. The modules that add the usual values count too."""
+    missing = {}
+    for use in uses:
+        path = use.location.rpartition(":")[0]
+        modules = [path, rendering.__file__, *CONTEXT_MODULES.get(use.name.partition("/")[0], ())]
+        provided = set().union(*(list_context_keys(ROOT / "portal" / module) for module in modules))
+        if names := list_required_values(use.name) - provided - PASSED_THROUGH.get(use.name, set()):
+            missing[use.name, use.location] = names
+    assert not missing, "pass these in context="
 
 
 @pytest.mark.parametrize(
