@@ -69,7 +69,7 @@ def compare(
 class WorkIndex:
     """Works by identifier, URL and title.
 
-    A row affects the result only if it has one of `keys`, or `get_row_title_keys` gives one of `title_keys`.
+    A row affects the result only if it has one of `keys`, or its title has one of `title_keys`.
     """
 
     def __init__(self, works: Iterable[WorkRow]) -> None:
@@ -267,11 +267,6 @@ _DISTINCT_SUBTITLE: Final = re.compile(
 _FILE_NAME_NOISE: Final = re.compile(r"^\S*/(?=.*\.\w{3,4}$)|(?:\.(?:epub|txt|pdf|mobi|azw3?|mp[34]|flac))+$")
 _DASH: Final = re.compile(" [-–—] ")
 _YEAR: Final = re.compile(r"(?<!\d)(?:1[5-9]|20)\d\d(?=\d{4}$|\D|$)")
-
-
-def get_row_title_keys(row: ListRow) -> set[str]:
-    """Return the title keys under which works are looked up for *row*."""
-    return {key for key, _is_whole, _creators in _read_titles(_with_volume(row))}
 
 
 def _read_titles(row: ListRow) -> Iterator[tuple[str, bool, Sequence[str]]]:
