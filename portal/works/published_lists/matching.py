@@ -14,7 +14,7 @@ from enum import StrEnum
 from functools import cached_property
 from itertools import product
 from operator import length_hint
-from typing import Final
+from typing import Final, NamedTuple
 
 from portal.lib.title_keys import fold
 from portal.works.fields.cell_parsers import add_volume
@@ -26,7 +26,6 @@ from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.progress import RowProgressCallback, ignore_progress
 from portal.works.matching import identity
 from portal.works.matching.titles import title_key
-from portal.works.published_lists.rows import ListRow
 
 _MAX_TEXT: Final = 500
 """Longer titles and creators are cut, for comparing and for storing."""
@@ -39,6 +38,22 @@ _SOURCE_SCHEMES: Final = {
 """Numbers that name what a work is based on: a film's book, or a recording's composition."""
 _SAME_KEY, _WHOLE_TITLE, _DOUBTFUL_KEY, _MAIN_TITLE, _TITLE_AND_YEAR = range(5)
 """The grounds for a match, best first."""
+
+
+class ListRow(NamedTuple):
+    """A row of a published list. ``titles`` and ``creators`` are its non-empty cells of those kinds.
+
+    ``links`` holds the keys of its URLs, YouTube IDs and IMDb IDs. ``year`` and ``volume`` are cells as
+    written.
+    """
+
+    line: int
+    titles: Sequence[str]
+    creators: Sequence[str] = ()
+    identifiers: Sequence[Identifier] = ()
+    links: Sequence[str] = ()
+    year: str = ""
+    volume: str = ""
 
 
 class MatchKind(StrEnum):

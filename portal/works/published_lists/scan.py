@@ -31,8 +31,7 @@ from portal.works.formats.progress import RowProgressCallback, ignore_progress
 from portal.works.published_lists import reading
 from portal.works.published_lists.candidates import prepare_condition
 from portal.works.published_lists.files import ExpandedFiles
-from portal.works.published_lists.matching import Match, WorkIndex, get_row_kinds
-from portal.works.published_lists.rows import ListRow
+from portal.works.published_lists.matching import ListRow, Match, WorkIndex, get_row_kinds
 from portal.works.published_lists.sources import UNREADABLE, Source, open_source
 
 _MAX_ROWS: Final = 2_000_000_000

@@ -23,9 +23,8 @@ from portal.core.permissions import Permission
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.work import WorkRow
-from portal.works.published_lists.matching import MatchKind, compare, get_work_kinds
+from portal.works.published_lists.matching import ListRow, MatchKind, compare, get_work_kinds
 from portal.works.published_lists.models import ListCheck, ListMatch, MatchAnswer
-from portal.works.published_lists.rows import ListRow
 from portal.works.submissions.latest import get_latest_submissions
 from portal.works.submissions.service import load_rows_by_submission
 

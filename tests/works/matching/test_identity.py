@@ -12,8 +12,7 @@ from portal.works.matching.diff import match_imported_works
 from portal.works.matching.fuzzy import score_similarity
 from portal.works.matching.identity import Evidence, get_evidence, judge_identity
 from portal.works.matching.keys import ListedWork, find_repeated_rows, find_shared_works
-from portal.works.published_lists.matching import compare
-from portal.works.published_lists.rows import ListRow
+from portal.works.published_lists.matching import ListRow, compare
 
 UPC = parse_identifier("gtin", "099999000016")
 ISBN = parse_identifier("isbn", "9784088725093")

@@ -4,9 +4,15 @@ import pytest
 
 from portal.works.fields.identifiers import parse_prefixed_identifier
 from portal.works.fields.work import WorkKind, WorkRow
-from portal.works.published_lists.matching import Match, MatchKind, compare, get_row_kinds, get_work_kinds
+from portal.works.published_lists.matching import (
+    ListRow,
+    Match,
+    MatchKind,
+    compare,
+    get_row_kinds,
+    get_work_kinds,
+)
 from portal.works.published_lists.reading import read_list
-from portal.works.published_lists.rows import ListRow
 
 ISBN = parse_prefixed_identifier("ISBN 978-0-306-40615-7")
 
