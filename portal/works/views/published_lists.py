@@ -1,4 +1,4 @@
-"""The page on which staff check works against a published list, and members answer possible matches."""
+"""The pages on which staff check works against a published list, and members answer possible matches."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TableColumn, TableFilter, TableSpec, paginate_rows
 from portal.web.context import current_actor, current_language
+from portal.web.forms import Form
 from portal.web.installation import current_temp_files
 from portal.web.responses import flash_and_redirect, make_download_response
 from portal.works.fields.columns import WorkField
@@ -152,6 +153,34 @@ def check_list(campaign_id: str) -> ResponseReturnValue:
     )
     enqueue = tasks.enqueue_preview if wants_preview else tasks.enqueue_check
     return redirect_to_task(db.run(enqueue, act, upload=upload))
+
+
+@route(bp, f"{_PATH}/columns", Permission.works_accept, ("GET", "POST"))
+def list_columns(campaign_id: str) -> ResponseReturnValue:
+    """Show the guessed columns of the upload ``?upload=``, or start the check with the chosen ones."""
+    act, form, key = current_actor(), Form(), request.args.get("upload", "")
+    preview = db.read(tasks.find_preview, act, campaign_id=campaign_id, key=key)
+    if preview is None or preview.sample is None:
+        message = msg("Upload the list again.")
+        return flash_and_redirect(message, ".published_list", campaign_id=campaign_id, upload=key)
+    chosen, problems = preview.sample["columns"], []
+    if form.validate_on_submit():
+        posted = (request.form.get(f"column-{position}", "") for position in range(len(chosen)))
+        chosen = [name if name in reading.COLUMN_LABELS else "" for name in posted]
+        if any(chosen):
+            upload = replace(preview.upload, columns=chosen)
+            return redirect_to_task(db.run(tasks.enqueue_check, act, upload=upload))
+        problems.append(FieldError("", msg("Choose at least one column to compare.")))
+    return render_page(
+        "list_columns",
+        act,
+        campaign_id,
+        preview=preview,
+        chosen=chosen,
+        choices=reading.COLUMN_LABELS,
+        form=form,
+        problems=problems,
+    ), 422 if form.errors or problems else 200
 
 
 @route(bp, f"{_PATH}/answer", Permission.claim_mark, methods=("POST",))
