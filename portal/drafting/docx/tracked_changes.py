@@ -6,7 +6,6 @@ text in the file.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
@@ -24,6 +23,7 @@ from portal.drafting.docx.char_stream import (
 from portal.drafting.docx.structure import NOTE_MARK, DocxPassage, PassageKind, SourceChar
 from portal.drafting.text.edits import ChangeKind, EditConflict, TextChange, apply_changes, make_rewording
 from portal.drafting.text.inline import (
+    SPECIAL_IN_BRACKETS,
     Run,
     escape_inline,
     join_text,
@@ -34,7 +34,6 @@ from portal.drafting.text.inline import (
 from portal.drafting.text.plain_text import ParsedText
 
 _SUBJECT: Final = ("", "")
-_MARKUP: Final = re.compile(r"[\\*^\[\]]")
 _MAX_CHECKED_EDITS: Final = 100
 """A passage with markup and more edits than this becomes a single change, as checking each is quadratic."""
 
@@ -205,7 +204,10 @@ def _iter_changes(
     is_checked = (
         marks is MarkupMode.all
         and len(groups) <= 2 * _MAX_CHECKED_EDITS
-        and (_MARKUP.search(passage.source) or any(step.bold or step.emphasis or step.link for step in steps))
+        and (
+            SPECIAL_IN_BRACKETS.search(passage.source)
+            or any(step.bold or step.emphasis or step.link for step in steps)
+        )
     )
     offset = 0
     for group in groups:
@@ -350,7 +352,7 @@ def insertion_to_source(added: Sequence[CharEdit], *, inside: bool) -> str:
     """Return the source for inserted text. *inside* means within a footnote, where it is unstyled."""
     text = "".join(step.text for step in added)
     if inside:
-        return _MARKUP.sub(r"\\\g<0>", text)
+        return SPECIAL_IN_BRACKETS.sub(r"\\\g<0>", text)
     if not text.strip() or not any(step.note or step.emphasis or step.bold or step.link for step in added):
         return escape_inline(text)
     leading, trailing = text[: len(text) - len(text.lstrip())], text[len(text.rstrip()) :]

@@ -32,7 +32,7 @@ _TOKEN: Final = re.compile(
 )
 _TOGGLES: Final = {1: ("italic",), 2: ("bold",), 3: ("bold", "italic")}
 _SPECIAL: Final = re.compile(r"[\\*]|\^(?=\[)|(?<=\^)\[|\](?=\()")
-_SPECIAL_IN_BRACKETS: Final = re.compile(r"[\\*^\[\]]")
+SPECIAL_IN_BRACKETS: Final = re.compile(r"[\\*^\[\]]")
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,11 +204,11 @@ def _write(runs: Sequence[Run], special: re.Pattern[str]) -> str:
     parts: list[str] = []
     for (is_note, url), group in groupby(runs, lambda run: (run.note is not None, run.link)):
         if is_note:
-            parts += [f"^[{_write(run.note or (), _SPECIAL_IN_BRACKETS)}]" for run in group]
+            parts += [f"^[{_write(run.note or (), SPECIAL_IN_BRACKETS)}]" for run in group]
         elif url:
             if parts and special is _SPECIAL and parts[-1].endswith("^"):
                 parts[-1] = parts[-1][:-1] + "\\^"  # Otherwise the link would start a footnote.
-            parts.append(f"[{_write_styles(group, _SPECIAL_IN_BRACKETS)}]({url})")
+            parts.append(f"[{_write_styles(group, SPECIAL_IN_BRACKETS)}]({url})")
         else:
             parts.append(_write_styles(group, special))
     return "".join(parts)
