@@ -28,7 +28,7 @@ from portal.web.forms import Form, validate_year
 from portal.web.imports import TABLE_FILE_TYPES
 from portal.works.claim_rules import DIFFERENT_WORKS, NOT_OURS, ClaimAnswer
 from portal.works.dto import OwnClaim
-from portal.works.fields import cell_parsers, readings
+from portal.works.fields import cell_parsers, cell_text, readings
 from portal.works.fields.columns import WorkField
 from portal.works.fields.territories import format_territories
 from portal.works.fields.work import (
@@ -267,7 +267,7 @@ class ClaimAnswerForm(Form):
 def _validate_with(parse: Callable[[str], Any], field: StringField) -> None:
     try:
         parse(field.data or "")
-    except cell_parsers.CellError as error:
+    except cell_text.CellError as error:
         raise ValidationError(error.sentence.render(current_language())) from error
 
 

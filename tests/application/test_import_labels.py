@@ -9,7 +9,7 @@ from portal.members.dto import ROLE_LABELS as MEMBER_ROLE_LABELS
 from portal.members.invitations.bulk_parser import INVITATIONS_SCHEMA, read_roles
 from portal.members.registry.columns import MEMBERS_SCHEMA
 from portal.sending.signers import SIGNERS_SCHEMA
-from portal.works.fields import cell_parsers, work
+from portal.works.fields import cell_parsers, multi_value_cells, work
 from portal.works.fields.columns import COLUMN_HEADERS
 from portal.works.fields.schema import WORKS_SCHEMA
 
@@ -20,7 +20,7 @@ def parse_right(label):
 
 
 def parse_title_type(label):
-    (title,) = cell_parsers.parse_other_titles(f"Fog [{label}]")
+    (title,) = multi_value_cells.parse_other_titles(f"Fog [{label}]")
     return title.type
 
 

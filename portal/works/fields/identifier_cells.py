@@ -13,7 +13,7 @@ from portal.lib.tables.values.text import (
     clean_text,
     strip_formula_guard,
 )
-from portal.works.fields.cell_parsers import CellError, is_blank
+from portal.works.fields.cell_text import CellError, is_blank
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import (
     Identifier,

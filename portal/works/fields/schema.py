@@ -14,8 +14,8 @@ from portal.lib.spreadsheets.table import MAX_BYTES
 from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
 from portal.lib.tables.schema import TableField, TableSchema
 from portal.lib.tables.values.text import is_negation, is_placeholder
-from portal.works.fields import cell_parsers, identifier_cells
-from portal.works.fields.cell_parsers import CellError
+from portal.works.fields import cell_parsers, cell_text, identifier_cells
+from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import IDENTIFIER_FIELDS, TITLE_FIELDS, WorkField, list_synonyms
 from portal.works.fields.identifiers import SCHEME_NAMES
 from portal.works.fields.split_names import iter_name_pairs, join_name
@@ -100,7 +100,7 @@ def _is_date(text: str) -> bool:
 
 
 def _is_reading(text: str) -> bool:
-    return len(text) <= cell_parsers.MAX_TEXT and bool(_KANA.fullmatch(text)) and not is_placeholder(text)
+    return len(text) <= cell_text.MAX_TEXT and bool(_KANA.fullmatch(text)) and not is_placeholder(text)
 
 
 def _is_title(text: str) -> bool:

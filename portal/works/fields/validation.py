@@ -14,8 +14,8 @@ from typing import Any, Final, TypeVar, overload
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.pdf.text.font_fallback import are_chars_printable
-from portal.works.fields import cell_parsers, identifier_cells
-from portal.works.fields.cell_parsers import CellError
+from portal.works.fields import cell_parsers, cell_text, identifier_cells, multi_value_cells
+from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import IDENTIFIER_FIELDS, TITLE_FIELDS, WorkField
 from portal.works.fields.identifiers import Identifier, dedupe_identifiers
 from portal.works.fields.work import WORK_FIELD_NAMES, WorkKind, WorkRow
@@ -123,7 +123,7 @@ def parse_work_columns(
     texts = {column: _clean_column(column, column_cells, reject) for column, column_cells in cells.items()}
     for column in (*TITLE_FIELDS, WorkField.romanised):
         if column in texts and WorkField.volume in texts:
-            titles = list(map(cell_parsers.add_volume, texts[column], texts[WorkField.volume]))
+            titles = list(map(cell_text.add_volume, texts[column], texts[WorkField.volume]))
             texts[column] = _clean_column(column, titles, reject)
     works = _build_works(texts, lines, parsers or {}, reject, valid)
     _validate_cross_fields(works, reject)
@@ -169,12 +169,12 @@ def _build_works(
             "kind": parse_column(WorkField.kind, cell_parsers.parse_work_kind, WorkKind.other),
             "published": parse_column(WorkField.published, cell_parsers.parse_partial_date, ""),
             "identifiers": _collect_identifiers(texts, len(lines), reject, parsers),
-            "co_owners": parse_column(WorkField.co_owners, cell_parsers.parse_co_owners, ()),
+            "co_owners": parse_column(WorkField.co_owners, multi_value_cells.parse_co_owners, ()),
             "url": parse_column(WorkField.url, cell_parsers.parse_work_url, ""),
             "code": texts_of(WorkField.code),
             "consent": parse_column(WorkField.consent, cell_parsers.parse_listing, None),
             "territories": parse_column(WorkField.territories, cell_parsers.parse_territories, ()),
-            "other_titles": parse_column(WorkField.other_titles, cell_parsers.parse_other_titles, ()),
+            "other_titles": parse_column(WorkField.other_titles, multi_value_cells.parse_other_titles, ()),
             "origin": parse_column(WorkField.origin, cell_parsers.parse_territories, ()),
             "role": parse_column(WorkField.role, cell_parsers.parse_holder_role, None),
             "rights": parse_column(WorkField.rights, cell_parsers.parse_rights, ()),
@@ -185,7 +185,7 @@ def _build_works(
             "reserved": parse_column(WorkField.reserved, cell_parsers.parse_reserved, None),
             "reservation": texts_of(WorkField.reservation),
             "line": lines,
-            "creators": parse_column(WorkField.creators, cell_parsers.parse_creators, ()),
+            "creators": parse_column(WorkField.creators, multi_value_cells.parse_creators, ()),
         }
     )
 
@@ -230,22 +230,20 @@ def _clean_column(column: WorkField, cells: Sequence[str], report: CellErrorRepo
     """Clean a column as `parse_cell_text` does, checking cells individually only if necessary."""
     if _is_clean_column(column, cells):
         return (
-            cells
-            if column in cell_parsers.MULTI_VALUE_COLUMNS
-            else [" ".join(text.split()) for text in cells]
+            cells if column in cell_text.MULTI_VALUE_COLUMNS else [" ".join(text.split()) for text in cells]
         )
-    return _parse_column(column, cells, lambda text: cell_parsers.parse_cell_text(column, text), "", report)
+    return _parse_column(column, cells, lambda text: cell_text.parse_cell_text(column, text), "", report)
 
 
 def _is_clean_column(column: WorkField, cells: Sequence[str]) -> bool:
     """Return True if `parse_cell_text` would reject no cell and change nothing but whitespace."""
     characters = "".join(set("".join(cells)))
     return (
-        column not in cell_parsers.MULTI_VALUE_COLUMNS - IDENTIFIER_FIELDS
-        and max(map(len, cells), default=0) <= cell_parsers.max_cell_length(column)
-        and not cell_parsers.needs_cell_checks(characters, cells)
+        column not in cell_text.MULTI_VALUE_COLUMNS - IDENTIFIER_FIELDS
+        and max(map(len, cells), default=0) <= cell_text.max_cell_length(column)
+        and not cell_text.needs_cell_checks(characters, cells)
         and not (
-            column in cell_parsers.PRINTED_COLUMNS
+            column in cell_text.PRINTED_COLUMNS
             and not characters.isascii()
             and not are_chars_printable(characters, "sans")
         )

@@ -21,8 +21,8 @@ from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.reader import MappedTable
 from portal.lib.tables.values.dates import DateOrder, infer_date_style
 from portal.lib.tables.values.text import is_ditto, is_negation, is_placeholder
-from portal.works.fields import cell_parsers, identifier_cells
-from portal.works.fields.cell_parsers import CellError
+from portal.works.fields import cell_parsers, cell_text, identifier_cells
+from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import (
     COLUMN_HEADERS,
     IDENTIFIER_FIELDS,
@@ -435,6 +435,6 @@ _UNREADABLE: Final = object()
 
 def _try_parse(column: WorkField, parse: Callable[[str], object], text: str) -> object:
     try:
-        return parse(cell_parsers.parse_cell_text(column, text))
+        return parse(cell_text.parse_cell_text(column, text))
     except CellError:
         return _UNREADABLE

@@ -30,7 +30,8 @@ from portal.lib.tables.headings import Exactness, HeadingMatcher
 from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.values.text import is_negation
-from portal.works.fields.cell_parsers import CellError, parse_listing
+from portal.works.fields.cell_parsers import parse_listing
+from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import (
     COLUMN_HEADERS,
     ColumnMapping,

@@ -14,7 +14,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.works.fields import cell_parsers, readings
+from portal.works.fields import cell_text, readings
 from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns
 from portal.works.lists import service as lists
@@ -102,8 +102,8 @@ def _validate_readings(readings_by_number: Mapping[int, str]) -> dict[int, str]:
     problems: list[FieldError] = []
     for number, text in readings_by_number.items():
         try:
-            texts[number] = cell_parsers.parse_cell_text(WorkField.reading, text)
-        except cell_parsers.CellError as error:
+            texts[number] = cell_text.parse_cell_text(WorkField.reading, text)
+        except cell_text.CellError as error:
             problems.append(FieldError(str(number), error.sentence))
     if not problems and not any(texts.values()):
         problems.append(FieldError("", msg("Enter at least one phonetic title.")))

@@ -7,8 +7,8 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import Any, Final
 
-from portal.works.fields.cell_parsers import MAX_CO_OWNERS, MAX_CREATORS, MAX_TITLES
 from portal.works.fields.identifiers import dedupe_identifiers
+from portal.works.fields.multi_value_cells import MAX_CO_OWNERS, MAX_CREATORS, MAX_TITLES
 from portal.works.fields.territories import normalize_territories
 from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkListing, WorkRow
 from portal.works.matching.titles import title_key

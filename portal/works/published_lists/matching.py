@@ -17,7 +17,7 @@ from operator import length_hint
 from typing import Final, NamedTuple
 
 from portal.lib.title_keys import fold
-from portal.works.fields.cell_parsers import add_volume
+from portal.works.fields.cell_text import add_volume
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.identifiers import Identifier, IdentifierScheme

@@ -18,8 +18,8 @@ from portal.web.context import current_actor
 from portal.web.form_recovery import preserve_fields
 from portal.web.parameters import get_int_parameter, require_form_number
 from portal.works import service
-from portal.works.fields import cell_parsers, identifier_cells
-from portal.works.fields.cell_parsers import CellError
+from portal.works.fields import cell_parsers, cell_text, identifier_cells
+from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
 from portal.works.fields.work import WorkKind
@@ -107,7 +107,7 @@ def _to_form_data(cells: Mapping[WorkField, str]) -> dict[str, str | list[str]]:
         elif column is WorkField.identifiers or column.value in SCHEME_NAMES:
             identifiers += [entry for line in text.splitlines() for entry in _list_identifiers(column, line)]
         elif column in {*TITLE_FIELDS, WorkField.romanised}:
-            initial[column.value] = cell_parsers.add_volume(text, texts.get(WorkField.volume, ""))
+            initial[column.value] = cell_text.add_volume(text, texts.get(WorkField.volume, ""))
         else:
             initial[column.value] = text
     if identifiers:
@@ -120,7 +120,7 @@ def _to_form_data(cells: Mapping[WorkField, str]) -> dict[str, str | list[str]]:
 def _clean_cell(column: WorkField, text: str) -> str:
     """Clean a cell as the import does. A browser would join the lines of a one-line field without a space."""
     try:
-        return cell_parsers.parse_cell_text(column, text)
+        return cell_text.parse_cell_text(column, text)
     except CellError:
         return text
 

@@ -5,8 +5,8 @@ from fractions import Fraction
 import pytest
 
 from portal.works.fields import cell_parsers as parsers
-from portal.works.fields import identifier_cells
-from portal.works.fields.cell_parsers import CellError
+from portal.works.fields import cell_text, identifier_cells, multi_value_cells
+from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import WorkField
 from portal.works.fields.territories import format_territories, get_country_codes
 from portal.works.fields.work import CoOwner, WorkKind, WorkListing, escape_cell_entries
@@ -18,21 +18,21 @@ from portal.works.formats.spreadsheet import read_works_file
     [("Salt\u200b Road\ufeff", "Salt Road"), ('="007"', "007"), ("'=1", "=1"), ('\'="a"', '="a"')],
 )
 def test_cell_text_is_stripped_of_invisible_characters_and_escapes(cell, text):
-    assert parsers.needs_cell_checks(cell, ["a", cell])
-    assert parsers.parse_cell_text(WorkField.title_main, cell) == text
+    assert cell_text.needs_cell_checks(cell, ["a", cell])
+    assert cell_text.parse_cell_text(WorkField.title_main, cell) == text
 
 
 @pytest.mark.parametrize("cell", ["#DIV/0!", "#NAME?", "########", "Err:502"])
 def test_spreadsheet_error_values_are_rejected(cell):
-    assert parsers.needs_cell_checks(cell, [cell])
+    assert cell_text.needs_cell_checks(cell, [cell])
     with pytest.raises(CellError, match="contains the error"):
-        parsers.parse_cell_text(WorkField.title_main, cell)
+        cell_text.parse_cell_text(WorkField.title_main, cell)
 
 
 def test_titles_that_resemble_placeholders_are_preserved():
     titles = ["-", "N/A", "#1", "#Alive", "'71", "同上", "Unknown"]
-    assert [parsers.parse_cell_text(WorkField.title_main, title) for title in titles] == titles
-    assert parsers.parse_other_titles("Unknown")[0].text == "Unknown"
+    assert [cell_text.parse_cell_text(WorkField.title_main, title) for title in titles] == titles
+    assert multi_value_cells.parse_other_titles("Unknown")[0].text == "Unknown"
 
 
 @pytest.mark.parametrize("text", ["―", "n/a", "（不明）", "未定", "?"])
@@ -42,8 +42,8 @@ def test_placeholder_cells_parse_as_empty(text):
     for parse in (
         parsers.parse_partial_date,
         parsers.parse_work_url,
-        parsers.parse_co_owners,
-        parsers.parse_other_titles,
+        multi_value_cells.parse_co_owners,
+        multi_value_cells.parse_other_titles,
         parsers.parse_territories,
         parsers.parse_holder_role,
         parsers.parse_rights,
@@ -137,21 +137,21 @@ def test_percent_column_scales_decimals_and_ambiguous_comma_is_rejected():
     ],
 )
 def test_co_owner_cell_is_split_into_names(text, names):
-    assert [owner.name for owner in parsers.parse_co_owners(text)] == names
+    assert [owner.name for owner in multi_value_cells.parse_co_owners(text)] == names
 
 
 def test_co_owners_survive_an_export():
     owners = (CoOwner("春、北へ／夏"), CoOwner("Birch A/S", Fraction(1, 3)))
-    assert parsers.parse_co_owners("\n".join(escape_cell_entries(owners))) == owners
+    assert multi_value_cells.parse_co_owners("\n".join(escape_cell_entries(owners))) == owners
 
 
 def test_co_owner_share_accepts_decimal_comma():
-    assert parsers.parse_co_owners("Alder [12,5%]") == (CoOwner("Alder", Fraction(1, 8)),)
+    assert multi_value_cells.parse_co_owners("Alder [12,5%]") == (CoOwner("Alder", Fraction(1, 8)),)
 
 
 def test_a_ditto_mark_is_not_a_co_owner():
     with pytest.raises(CellError):
-        parsers.parse_co_owners("〃")
+        multi_value_cells.parse_co_owners("〃")
 
 
 def test_work_urls_are_normalized_and_non_urls_rejected():
@@ -223,7 +223,10 @@ def test_ambiguous_territory_cell_is_rejected(text):
 
 
 def test_each_other_title_is_limited_in_length():
-    longest = "霧" * parsers.MAX_TEXT
-    assert [title.text for title in parsers.parse_other_titles(f"Fog|{longest}")] == ["Fog", longest]
+    longest = "霧" * cell_text.MAX_TEXT
+    assert [title.text for title in multi_value_cells.parse_other_titles(f"Fog|{longest}")] == [
+        "Fog",
+        longest,
+    ]
     with pytest.raises(CellError, match="500 characters or fewer"):
-        parsers.parse_other_titles(f"Fog|{longest}霧")
+        multi_value_cells.parse_other_titles(f"Fog|{longest}霧")

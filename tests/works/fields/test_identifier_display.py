@@ -6,7 +6,7 @@ import pytest
 
 from portal._deprecated.works import field_for_header
 from portal.works.fields import identifier_cells
-from portal.works.fields.cell_parsers import CellError
+from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import IdentifierScheme, parse_identifier
 from portal.works.fields.work import WorkRow

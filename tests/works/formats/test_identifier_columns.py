@@ -3,7 +3,7 @@
 import pytest
 from stdnum import ean, isbn
 
-from portal.works.fields.cell_parsers import add_volume
+from portal.works.fields.cell_text import add_volume
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.identifiers import parse_identifier
