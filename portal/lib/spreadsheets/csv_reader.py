@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import re
+import threading
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice, zip_longest
@@ -32,6 +33,8 @@ MAX_STREAMED_CELL_LENGTH: Final = 2_000_000
 MAX_COLUMNS: Final = 256
 _MAX_REREAD_CHARS: Final = 2_000_000
 """Limits the text that is parsed again after stray quotes, which would otherwise take quadratic time."""
+_FIELD_LIMIT_LOCK: Final = threading.Lock()
+"""`csv.field_size_limit` applies to the whole process, whose threads read files with different limits."""
 
 _SEP_DECLARATION: Final = re.compile(r"\"?sep=([^\w\s\"]|\t)\"?[,;\t]*(?:\r\n?|\n)", re.IGNORECASE)
 """The optional first line in which spreadsheet programs declare the separator."""
@@ -159,13 +162,14 @@ class _RowParser:
 
     def _iter_all_rows(self) -> Iterator[NumberedRow]:
         self._position, self._line, self._reread_chars, self._row_lines = 0, 1, 0, []
-        csv.field_size_limit(self.max_cell_length)
         reader = self._start_reader()
         while True:
             self._line += len(self._row_lines)
             self._row_lines.clear()
             try:
-                row = next(reader)
+                with _FIELD_LIMIT_LOCK:
+                    csv.field_size_limit(self.max_cell_length)
+                    row = next(reader)
                 is_malformed = len(self._row_lines) > 1 and self._check_joined_lines(row)
             except StopIteration:
                 return

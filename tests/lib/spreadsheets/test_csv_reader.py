@@ -117,3 +117,12 @@ def test_pasted_text_has_no_encoding_and_is_limited():
     assert open_text("風\t1", ReadOptions("cp1252"), max_rows=9).how == ReadOptions("", "\t")
     with pytest.raises(ReadError, match="more than 9 rows"):
         open_text("A\n" * 200, max_rows=9)
+
+
+def test_streamed_file_keeps_its_cell_limit_while_another_file_is_read():
+    long_cell = "x" * (csv_reader.MAX_CELL_LENGTH + 1)
+    _top, rows = csv_reader.stream_csv(f"a,b\n1,2\n3,{long_cell}\n".encode(), top_rows=2, max_rows=9)
+    remaining = iter(rows)
+    next(remaining)
+    read("a,b\n1,2\n")  # As another thread would.
+    assert list(remaining) == [(2, ["1", "2"]), (3, ["3", long_cell])]
