@@ -14,10 +14,10 @@ from enum import StrEnum
 from functools import cached_property
 from itertools import product
 from operator import length_hint
-from typing import Final
+from typing import Final, NamedTuple
 
 from portal.lib.title_keys import fold
-from portal.works.fields.cell_parsers import add_volume
+from portal.works.fields.cell_text import add_volume
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
@@ -26,7 +26,6 @@ from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.progress import RowProgressCallback, ignore_progress
 from portal.works.matching import identity
 from portal.works.matching.titles import title_key
-from portal.works.published_lists.rows import ListRow
 
 _MAX_TEXT: Final = 500
 """Longer titles and creators are cut, for comparing and for storing."""
@@ -39,6 +38,22 @@ _SOURCE_SCHEMES: Final = {
 """Numbers that name what a work is based on: a film's book, or a recording's composition."""
 _SAME_KEY, _WHOLE_TITLE, _DOUBTFUL_KEY, _MAIN_TITLE, _TITLE_AND_YEAR = range(5)
 """The grounds for a match, best first."""
+
+
+class ListRow(NamedTuple):
+    """A row of a published list. ``titles`` and ``creators`` are its non-empty cells of those kinds.
+
+    ``links`` holds the keys of its URLs, YouTube IDs and IMDb IDs. ``year`` and ``volume`` are cells as
+    written.
+    """
+
+    line: int
+    titles: Sequence[str]
+    creators: Sequence[str] = ()
+    identifiers: Sequence[Identifier] = ()
+    links: Sequence[str] = ()
+    year: str = ""
+    volume: str = ""
 
 
 class MatchKind(StrEnum):
@@ -69,7 +84,7 @@ def compare(
 class WorkIndex:
     """Works by identifier, URL and title.
 
-    A row affects the result only if it has one of `keys`, or `get_row_title_keys` gives one of `title_keys`.
+    A row affects the result only if it has one of `keys`, or its title has one of `title_keys`.
     """
 
     def __init__(self, works: Iterable[WorkRow]) -> None:
@@ -267,11 +282,6 @@ _DISTINCT_SUBTITLE: Final = re.compile(
 _FILE_NAME_NOISE: Final = re.compile(r"^\S*/(?=.*\.\w{3,4}$)|(?:\.(?:epub|txt|pdf|mobi|azw3?|mp[34]|flac))+$")
 _DASH: Final = re.compile(" [-–—] ")
 _YEAR: Final = re.compile(r"(?<!\d)(?:1[5-9]|20)\d\d(?=\d{4}$|\D|$)")
-
-
-def get_row_title_keys(row: ListRow) -> set[str]:
-    """Return the title keys under which works are looked up for *row*."""
-    return {key for key, _is_whole, _creators in _read_titles(_with_volume(row))}
 
 
 def _read_titles(row: ListRow) -> Iterator[tuple[str, bool, Sequence[str]]]:
