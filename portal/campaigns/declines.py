@@ -6,7 +6,7 @@ ignored. It can read what it was asked about, but nothing that came later, which
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import Any, Final
 
@@ -38,14 +38,19 @@ def has_declined(session: Session, campaign_id: str, member_ids: Collection[str]
     return _find_decline_time(session, campaign_id, tuple(member_ids)) is not None
 
 
-@db.cached_query
-def find_cutoff(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> datetime | None:
-    """Return when a company declined or, if later, was last asked to sign. None if it has not declined."""
-    if (declined_at := _find_decline_time(session, campaign_id, member_ids)) is None:
-        return None
-    query = sa.select(ROUNDS.c.opened_at).select_from(_CASE_ROUNDS.join(_ROLL, _IS_ROLL_OF_ROUND))
-    query = query.where(LETTERS.c.campaign_id == campaign_id, _ROLL.c.member_id.in_(member_ids))
-    return max([declined_at, *session.scalars(query)])
+def is_hidden_by_decline(
+    session: Session, campaign_id: str, member_ids: Collection[str], *, changed_at: datetime, is_public: bool
+) -> bool:
+    """Return True if the company has declined, and so may not see something that the case's members share.
+
+    It sees what has not changed since it declined or was last asked to sign. What the public edition would
+    omit, it sees only while it can still change its answer.
+    """
+    if (declined_at := _find_decline_time(session, campaign_id, tuple(member_ids))) is None:
+        return False
+    rounds = _list_rounds(session, campaign_id, tuple(member_ids))
+    is_later = changed_at > max([declined_at, *(row.opened_at for row in rounds)])
+    return is_later or not (is_public or any(row.state == "open" for row in rounds))
 
 
 @db.cached_query
@@ -77,6 +82,16 @@ def _find_decline_time(session: Session, campaign_id: str, member_ids: tuple[str
     query = _select_answers(campaign_id).where(_SIGNOFFS.c.member_id.in_(member_ids))
     last = session.execute(query.limit(1)).first()
     return last.at if last and last.decision == "decline" else None
+
+
+@db.cached_query
+def _list_rounds(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> Sequence[Any]:
+    query = sa.select(ROUNDS.c.opened_at, ROUNDS.c.state).select_from(
+        _CASE_ROUNDS.join(_ROLL, _IS_ROLL_OF_ROUND)
+    )
+    return session.execute(
+        query.where(LETTERS.c.campaign_id == campaign_id, _ROLL.c.member_id.in_(member_ids))
+    ).all()
 
 
 def _select_answers(campaign_id: str) -> sa.Select[Any, Any, Any]:

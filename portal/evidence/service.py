@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.campaigns.declines import find_cutoff
+from portal.campaigns.declines import is_hidden_by_decline
 from portal.campaigns.sharing import is_withheld
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
@@ -296,14 +296,19 @@ def is_shared(session: Session, act: Actor, view: ExhibitView) -> bool:
     """Return False if the exhibit's description has a name or title that is withheld from the actor.
 
     Another company's offer is never shared: its file, file name and work can all identify the company.
-    A company that declined does not see the exhibits that staff added afterwards, until it is asked again.
+    A company that declined sees only what `is_hidden_by_decline` allows.
     """
     if act.is_staff:
         return True
     if view.offered_by not in {None, act.member_id}:
         return False
-    cutoff = find_cutoff(session, view.campaign_id, tuple(members.list_represented_ids(session, act)))
-    if cutoff and view.added_at and view.added_at > cutoff and view.offered_by is None:
+    if view.offered_by is None and is_hidden_by_decline(
+        session,
+        view.campaign_id,
+        members.list_represented_ids(session, act),
+        changed_at=view.edited_at or view.added_at or act.at,
+        is_public=not view.addressee_only,
+    ):
         return False
     texts = [view.title, view.note, view.url, view.prompt, view.product, view.file_name]
     return not is_withheld(session, act, view.campaign_id, {"work": view.work, "texts": texts})

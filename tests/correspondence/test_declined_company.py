@@ -41,7 +41,7 @@ def draft_follow_up(issued):
     return scenario.publish(SECRET)
 
 
-def add_exhibit(issued, hours):
+def add_exhibit(issued, hours, **details):
     scenario = issued.scenario
     return db.run(
         evidence.add_exhibit,
@@ -52,6 +52,7 @@ def add_exhibit(issued, hours):
         data=f"clip {hours}".encode(),
         file_name="clip.mp4",
         files=issued.installation.files,
+        **details,
     )
 
 
@@ -152,6 +153,29 @@ def test_later_exhibit_is_hidden_from_a_company_that_declined_until_it_is_asked_
     scenario.staff = scenario.at(scenario.staff, scenario.staff.at + timedelta(hours=2))
     scenario.open("1", also=[scenario.member_ids[DECLINER]])
     assert find_last_id(DECLINER) == later.id
+
+
+def can_see(issued, member, exhibit):
+    exhibits = db.read(evidence.list_exhibits, issued.member(member), campaign_id=issued.scenario.campaign_id)
+    return exhibit.id in [entry.id for entry in exhibits]
+
+
+def test_exhibit_that_is_edited_later_is_hidden_from_a_company_that_declined(issued):
+    scenario, exhibit = issued.scenario, add_exhibit(issued, hours=-1)
+    decline(issued)
+    editor = scenario.at(scenario.staff, scenario.staff.at + timedelta(hours=1))
+    db.run(evidence.edit_exhibit, editor, exhibit_id=exhibit.id, title=exhibit.title, note={"en": SECRET})
+    assert (can_see(issued, DECLINER, exhibit), can_see(issued, SILENT, exhibit)) == (False, True)
+
+
+def test_company_that_declined_loses_recipient_only_exhibits_when_signing_ends(issued):
+    scenario = issued.scenario
+    public, confidential = add_exhibit(issued, hours=-2), add_exhibit(issued, hours=-1, addressee_only=True)
+    decline(issued)
+    assert can_see(issued, DECLINER, confidential)
+    scenario.sign(SILENT)
+    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    assert (can_see(issued, DECLINER, public), can_see(issued, DECLINER, confidential)) == (True, False)
 
 
 @pytest.mark.integration
