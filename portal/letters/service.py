@@ -65,19 +65,19 @@ def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: boo
         raise Conflict(msg("To publish this letter now, cancel the embargo first."))
     require_publication_confirmed(session, issue_id, confirmed=confirmed)
     row = _transition_issue(session, act, issue_id, IssueState.published)
-    emails.notify_status_change(session, act, row)
-    publish_additions(session, act, row)
+    emails.notify_status_change(session, act, row, publish_additions(session, act, row))
     return build_issue_view(session, row)
 
 
-def publish_additions(session: Session, act: Actor, original: Issue) -> None:
+def publish_additions(session: Session, act: Actor, original: Issue) -> list[str]:
     """Publish the late signatures of a published letter, in order. Internal to this package.
 
-    Nobody is emailed, because the signers have had the sealed supplement. One that had a quorum or has an
-    embargo or a removed name is published separately, and holds back those after it.
+    Return their rounds' ids; nobody is emailed. A supplement that had a quorum or has an embargo or a removed
+    name is published separately, and holds back those after it.
     """
+    round_ids: list[str] = []
     if original.state is not IssueState.published:
-        return
+        return round_ids
     for row in queries.list_sealed_supplements(session, original):
         if row.state is IssueState.sealed:
             if (
@@ -85,8 +85,10 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> None:
                 or queries.get_name_removals(queries.list_notices(session, row.id), "public")
                 or not signoffs.get_round_unchecked(session, row.round_id).collects_late_signatures
             ):
-                return
+                break
             _transition_issue(session, act, row.id, IssueState.published)
+            round_ids.append(row.round_id)
+    return round_ids
 
 
 def get_embargo_end(session: Session, issue_id: str) -> datetime | None:

@@ -230,6 +230,18 @@ def test_addition_is_published_with_the_letter_and_shown_as_part_of_it(issued, i
 
 
 @pytest.mark.integration
+def test_late_signer_is_told_once_when_the_letter_is_published(issued):
+    accept_supporters(issued, "Valley Guild")
+    countersign_and_add(issued)
+    (supporter,) = {
+        to for to, context in list_mail("letters/issued") if "Valley Guild" in str(context["member"])
+    }
+    issued.run(letters.publish_issue)
+    recipients = list_recipients("letters/published")
+    assert (recipients.count(supporter), recipients.count(SILENT)) == (1, 1)
+
+
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_supporters_appear_under_their_own_heading_once_added(issued):
     issued.run(letters.publish_issue)
