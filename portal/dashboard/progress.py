@@ -214,10 +214,15 @@ def get_current_letter(session: Session, act: Actor, campaign_id: str) -> drafti
     candidates = [
         letter
         for letter in drafting.list_letters(session, act, campaign_id=campaign_id)
-        # Skip supplements for members that already signed.
-        if not (letter.supplements and act.member_id in letter.supplements.signed)
+        if act.is_staff or not letter.supplements or _concerns_member(session, act, letter.id)
     ]
     return _choose_letter(session, candidates)
+
+
+def _concerns_member(session: Session, act: Actor, supplement_id: str) -> bool:
+    """Return True if the acting member has answered the supplement, or is being asked to."""
+    ballot = signoffs.find_letter_ballot(session, act, letter_id=supplement_id)
+    return ballot is not None and (ballot.stands is not None or ballot.round.accepts_answers(act.at))
 
 
 def _choose_letter(session: Session, candidates: Sequence[drafting.LetterView]) -> drafting.LetterView | None:

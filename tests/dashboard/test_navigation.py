@@ -9,6 +9,7 @@ from flask import render_template_string
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
+from portal.dashboard.progress import get_current_letter
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat
 from tests.correspondence.conftest import app_and_letter
@@ -62,6 +63,29 @@ def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id
     assert steps.count("To do") == 1
     for other in ("Take part", "Taking part", "Upload your works list"):
         assert other not in steps
+
+
+def test_checklist_asks_nothing_more_of_a_company_that_declined(app_and_letter):
+    app, letter = app_and_letter
+    letter.start_supplement()
+    letter.scenario.open("1")
+    letter.scenario.sign(5, "decline", reason="No.")
+    steps = client_for(app, letter.member(5).person_id).get(f"/campaigns/{letter.scenario.campaign_id}/steps")
+    assert "Your company has answered." in steps.text
+    assert "To do" not in steps.text
+
+
+def test_checklist_ignores_a_supplement_unless_the_company_can_sign_it(app_and_letter):
+    _, letter = app_and_letter
+    scenario, supplement_id = letter.scenario, letter.start_supplement()
+
+    def find_current_id(member, at=None):
+        act = scenario.at(letter.member(member), at or scenario.staff.at)
+        return db.read(get_current_letter, act, scenario.campaign_id).id
+
+    view = scenario.open("1", only=[scenario.member_ids[4]])
+    assert (find_current_id(4), find_current_id(5)) == (supplement_id, letter.letter.letter_id)
+    assert find_current_id(4, view.deadline + timedelta(days=1)) == letter.letter.letter_id
 
 
 @pytest.mark.integration

@@ -188,7 +188,8 @@ def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
         # Signing implies taking part, and the signing page shows the letter and asks for the works list.
         is_returned = steps.campaign.collects_works and steps.submission is not None and not has_submitted
         return [*done_items, signoff, *([works_item] if is_returned else []), letter]
-    if steps.issue is not None:
+    answer = steps.ballot.stands if steps.ballot else None
+    if steps.issue is not None or (answer is not None and not answer.approves):
         return [*done_items, signoff, letter]
     return [*items, signoff, letter]
 
