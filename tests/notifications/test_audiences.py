@@ -50,7 +50,8 @@ def iter_faults(source, *, has_secret_path=False):
 @pytest.mark.parametrize("name", [name for name, email in EMAILS.items() if not email.needs_account])
 def test_email_for_anyone_needs_no_account(name):
     source = (TEMPLATES / f"{name}.txt").read_text("utf-8")
-    assert not list(iter_faults(source, has_secret_path=EMAILS[name].has_secret))
+    lines = [node.lineno for node in iter_faults(source, has_secret_path=EMAILS[name].has_secret)]
+    assert not lines, "link with letter_button, or declare needs_account=True"
 
 
 @pytest.mark.parametrize(

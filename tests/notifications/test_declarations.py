@@ -3,7 +3,6 @@
 import ast
 import re
 from functools import cache
-from pathlib import Path
 from typing import NamedTuple
 
 import jinja2
@@ -57,7 +56,7 @@ def iter_contexts(source):
 def test_templates_match_declarations():
     paths = rendering.TEMPLATES.rglob("*.txt")
     names = {path.relative_to(rendering.TEMPLATES).with_suffix("").as_posix() for path in paths}
-    assert names == set(EMAILS), "declare each template in portal/notifications/declarations.py"
+    assert names == set(EMAILS), "an email needs both a template and a declaration in declarations.py"
 
 
 @pytest.mark.parametrize("name", EMAILS)
@@ -103,12 +102,13 @@ CONTEXT_MODULES = {
 """The modules that add values to the emails in each folder, apart from the one that queues the email."""
 
 PASSED_THROUGH = {
+    "correspondence/cover_note": {"is_rehearsal", "note", "subject"},
     "identity/company_linked": {"host"},
     "identity/company_unlinked": {"host"},
-    "members/authority": {"until"},
+    "members/authority": {"question", "reason", "until"},
     "signoffs/receipt": {"decision", "signoff_id"},
 }
-"""Values that the function that queues an email gets from its callers."""
+"""Values that the function that queues an email gets from elsewhere."""
 
 
 class Use(NamedTuple):
@@ -179,10 +179,14 @@ def test_repeatable_email_identifies_its_event(uses):
 
 
 @cache
-def list_context_keys(path):
-    """Return the keys that a module puts in any dictionary or passes to a function that queues an email."""
+def parse_module(path):
+    return ast.parse((ROOT / "portal" / path).read_text("utf-8"))
+
+
+def list_keys(*trees):
+    """Return the keys that this code puts in any dictionary or passes to a function that queues an email."""
     keys = set()
-    for node in ast.walk(ast.parse(Path(path).read_text("utf-8"))):
+    for node in (node for tree in trees for node in ast.walk(tree)):
         match node:
             case ast.Dict():
                 keys |= {key.value for key in node.keys if isinstance(key, ast.Constant)}
@@ -191,6 +195,18 @@ def list_context_keys(path):
             case ast.Call(ast.Name(function) | ast.Attribute(_, function)) if SENDER.match(f"{function}("):
                 keys |= {keyword.arg for keyword in node.keywords}
     return keys
+
+
+def list_context_sources(use):
+    """Return the function that queues an email, the helpers that it calls and those for all such emails."""
+    path, _, line = use.location.rpartition(":")
+    functions = [node for node in parse_module(path).body if isinstance(node, ast.FunctionDef)]
+    sender = next(node for node in functions if node.lineno <= int(line) <= node.end_lineno)
+    called = {node.id for node in ast.walk(sender) if isinstance(node, ast.Name)}
+    # A function that names an email of its own builds its context for that one.
+    helpers = [node for node in functions if node.name in called and not list_uses(ast.unparse(node))]
+    modules = [rendering.__file__, *CONTEXT_MODULES.get(use.name.partition("/")[0], ())]
+    return [sender, *helpers, *map(parse_module, modules)]
 
 
 def list_required_values(name):
@@ -206,15 +222,13 @@ def list_required_values(name):
 
 
 def test_each_value_that_a_template_needs_is_set_where_it_is_queued(uses):
-    """A missing value would fail only on delivery. The modules that add the usual values count too."""
+    """A missing value would fail only on delivery."""
     missing = {}
     for use in uses:
-        path = use.location.rpartition(":")[0]
-        modules = [path, rendering.__file__, *CONTEXT_MODULES.get(use.name.partition("/")[0], ())]
-        provided = set().union(*(list_context_keys(ROOT / "portal" / module) for module in modules))
-        if names := list_required_values(use.name) - provided - PASSED_THROUGH.get(use.name, set()):
+        provided = list_keys(*list_context_sources(use)) | PASSED_THROUGH.get(use.name, set())
+        if names := list_required_values(use.name) - provided:
             missing[use.name, use.location] = names
-    assert not missing, "pass these in context="
+    assert not missing, f"pass these in context=, or list them in PASSED_THROUGH: {missing}"
 
 
 @pytest.mark.parametrize(
