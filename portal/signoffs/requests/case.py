@@ -46,14 +46,20 @@ def _query_letters(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executab
 
 
 def choose_stage(
-    session: Session, at: datetime, row: SignatureRequest, letter_id: str | None = None
+    session: Session,
+    at: datetime,
+    row: SignatureRequest,
+    letter_id: str | None = None,
+    *,
+    own: Stage | None = None,
 ) -> Stage:
     """Return the stage of *letter_id* if the request opens it, and otherwise the one that its links lead to.
 
     That is its own letter while that is open, else its open supplement or the newest open letter at the same
     assurance level, else its own again. A colleague who provides the works list has only the one letter.
+    Pass the stage of its *own* letter if that has been loaded since the transaction's last lock.
     """
-    own = get_request_stage(session, row)
+    own = own or get_request_stage(session, row)
     if row.for_works or (own.is_open(at) and letter_id in {None, own.letter_id}):
         return own
     stages = get_case_stages(session, own.campaign_id, row.member_id)

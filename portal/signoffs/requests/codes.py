@@ -148,8 +148,8 @@ def _use_code(
 
 
 def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> tuple[SignatureRequest, Stage]:
-    row = links.get_request(session, act, request_id, lock=True)
-    stage = case.choose_stage(session, act.at, row, act.grant.letter_id if act.grant else None)
+    row, own = links.load_request(session, act, request_id, lock=True)
+    stage = case.choose_stage(session, act.at, row, act.grant.letter_id if act.grant else None, own=own)
     if links.list_needing_sign_in(session, [row], stage):
         raise Forbidden(msg("You cannot use an emailed code here. Sign in to continue."))
     if row.wrong_codes >= MAX_WRONG_CODES:

@@ -72,6 +72,8 @@ def _query_current(request_id: str) -> sa.Executable:
 
 def has_left(session: Session, member_id: str) -> bool:
     """Return True if the company has left the association. Merging its record does not count."""
+    if signers.is_current_member(session, member_id):
+        return False
     return not signers.is_current_member(session, get_company_id(session, member_id))
 
 
