@@ -20,6 +20,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import RateLimitExceeded
 from portal.core.i18n.messages import msg_plural
@@ -202,7 +203,7 @@ def _rate_limit_error(delay: timedelta) -> RateLimitExceeded:
 def check_rate_limits(session: Session, act: Actor, *, limits: Iterable[RateLimit]) -> None:
     """Raise `RateLimitExceeded` if any limit imposes a delay. Does not count an attempt."""
     for limit in limits:
-        row = session.get(Throttle, limit.key)
+        row = db.get_row(session, Throttle, limit.key)
         if row is not None and (delay := _get_remaining_delay(row, limit, act.at)) is not None:
             raise _rate_limit_error(delay)
 
@@ -210,32 +211,48 @@ def check_rate_limits(session: Session, act: Actor, *, limits: Iterable[RateLimi
 def count_attempt(session: Session, act: Actor, *, limits: Iterable[RateLimit]) -> None:
     """Count an attempt against each limit. During a delay, raise `RateLimitExceeded` instead."""
     for limit in limits:
-        row = session.get(Throttle, limit.key, with_for_update=True, populate_existing=True)
-        if row is None:
-            row = Throttle(key=limit.key, window_start=act.at, count=0, until=None)
-            session.add(row)
-        if (delay := _get_remaining_delay(row, limit, act.at)) is not None:
+        row = db.lock_row_readonly(session, Throttle, limit.key)
+        if row is not None and (delay := _get_remaining_delay(row, limit, act.at)) is not None:
             raise _rate_limit_error(delay)
+        window_start, count = act.at, 1
         # A window that starts in the future means that the clock was set back.
-        if not timedelta() <= act.at - row.window_start <= limit.window:
-            row.window_start, row.count = act.at, 0
-        row.count += 1
-        wait = compute_backoff(row.count, limit.free, limit.longest)
-        row.until = None if wait is None else act.at + wait
-        session.flush()
+        if row is not None and timedelta() <= act.at - row.window_start <= limit.window:
+            window_start, count = row.window_start, row.count + 1
+        wait = compute_backoff(count, limit.free, limit.longest)
+        # If two first attempts race, the second INSERT fails and `db.run` repeats its use case.
+        store = _insert_counter if row is None else _update_counter
+        store(session, limit.key, window_start, count, None if wait is None else act.at + wait)
+
+
+@db.prepared_query
+def _insert_counter(key: str, window_start: datetime, count: int, until: datetime | None) -> sa.Executable:
+    return sa.insert(Throttle).values(key=key, window_start=window_start, count=count, until=until)
+
+
+@db.prepared_query
+def _update_counter(key: str, window_start: datetime, count: int, until: datetime | None) -> sa.Executable:
+    query = sa.update(Throttle).where(Throttle.key == key)
+    return query.values(window_start=window_start, count=count, until=until)
 
 
 def refund_attempt(session: Session, _act: Actor, *, limits: Iterable[RateLimit]) -> None:
     """Refund a successful attempt: reset the first (narrowest) limit and decrement the others."""
     for number, limit in enumerate(limits):
-        row = session.get(Throttle, limit.key, with_for_update=True, populate_existing=True)
-        if row is None:
-            continue
         if number == 0:
-            session.delete(row)
-        elif row.count > 0:
-            row.count, row.until = row.count - 1, None
-    session.flush()
+            _delete_counter(session, limit.key)
+        else:
+            _decrement_counter(session, limit.key)
+
+
+@db.prepared_query
+def _delete_counter(key: str) -> sa.Executable:
+    return sa.delete(Throttle).where(Throttle.key == key)
+
+
+@db.prepared_query
+def _decrement_counter(key: str) -> sa.Executable:
+    query = sa.update(Throttle).where(Throttle.key == key, Throttle.count > 0)
+    return query.values(count=Throttle.count - 1, until=None)
 
 
 def purge_rate_limits(session: Session, act: Actor) -> int:
