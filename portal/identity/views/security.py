@@ -9,6 +9,7 @@ from flask import Response, current_app, redirect, render_template, request, url
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_login import logout_user
+from sqlalchemy.orm import Session
 from wtforms import PasswordField, StringField
 from wtforms.validators import InputRequired, Length
 
@@ -117,9 +118,13 @@ def reset(token: str) -> ResponseReturnValue:
 def resolve_link_token(act: Actor, read: Callable[..., LinkTarget], token: str) -> LinkTarget:
     """Look up an emailed link's token with *read*. Invalid tokens count against the rate limit."""
     limits = rate_limits.get_rate_limits("link", act)
-    db.read(rate_limits.check_rate_limits, act, limits=limits)
+
+    def resolve(session: Session, act: Actor) -> LinkTarget:
+        rate_limits.check_rate_limits(session, act, limits=limits)
+        return read(session, act, token=token)
+
     try:
-        return db.read(read, act, token=token)
+        return db.read(resolve, act)
     except NotFound:
         db.run(rate_limits.count_attempt, act, limits=limits)
         raise
