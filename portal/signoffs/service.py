@@ -305,7 +305,7 @@ def get_last_approved_revision(session: Session, act: Actor, *, letter_id: str) 
 def get_receipt(session: Session, act: Actor, *, signoff_id: str) -> ReceiptView:
     """Return a sign-off's receipt. Raises `NotFound` unless the actor is staff or of that member."""
     require_permission(act, Permission.signoff_read)
-    row = session.get(Signoff, signoff_id)
+    row = db.get_row(session, Signoff, signoff_id)
     if row is None or not (act.is_staff or row.member_id in members.list_represented_ids(session, act)):
         raise NotFound
     return build_receipt_view(session, row)

@@ -18,7 +18,12 @@ from portal.identity.people.email_addresses import get_email_domain
 
 def has_linked_account(session: Session, person_id: str) -> bool:
     """Return True if the person is linked to an account at an identity provider."""
-    return bool(session.scalar(sa.select(sa.exists().where(OidcIdentity.person_id == person_id))))
+    return bool(_linked_account_query(session, person_id))
+
+
+@db.prepared_query
+def _linked_account_query(person_id: str) -> sa.Executable:
+    return sa.select(OidcIdentity.id).where(OidcIdentity.person_id == person_id).limit(1)
 
 
 def is_covered_by_sso(session: Session, *, member_id: str, email: str) -> bool:

@@ -12,6 +12,7 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, RequestGrant, get_code_request_id
 from portal.core.assurance import Assurance
@@ -54,7 +55,7 @@ def find_granted_role(
 
     The role is for the case's letter *letter_id*, or else for the one that the request's links lead to.
     """
-    row = session.get(SignatureRequest, request_id)
+    row = db.get_row(session, SignatureRequest, request_id)
     if row is None or row.email_key != address_key(user.email) or not links.is_valid(session, act, row):
         return None
     stage = case.choose_stage(session, act.at, row, letter_id)

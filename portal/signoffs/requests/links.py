@@ -122,6 +122,12 @@ def load_request(
     row = None
     if request_id is not None:
         row = session.get(SignatureRequest, request_id, with_for_update=lock or None, populate_existing=True)
+    return _require_valid(session, act, row)
+
+
+def _require_valid(
+    session: Session, act: Actor, row: SignatureRequest | None
+) -> tuple[SignatureRequest, Stage]:
     if row is None or (stage := find_valid_stage(session, act, row)) is None:
         raise NotFound(
             msg(
@@ -168,8 +174,10 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
 
     Needs no permission and changes nothing. Raises `NotFound`.
     """
-    linked = get_request(session, act, find_unexpired_request_id(session, act, token), lock=False)
-    stage = case.choose_stage(session, act.at, linked, letter_id)
+    request_id = find_unexpired_request_id(session, act, token)
+    found = db.get_row(session, SignatureRequest, request_id) if request_id else None
+    linked, own = _require_valid(session, act, found)
+    stage = case.choose_stage(session, act.at, linked, letter_id, own=own)
     row = case.get_letter_request(session, linked, stage.letter_id)
     member_id = stage.entry_id or row.member_id
     must_sign_in = bool(list_needing_sign_in(session, [row], stage))

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -103,9 +104,19 @@ def _find_owner(session: Session, id_name: str, name: str, value: str) -> str | 
     if name not in _PARENTS:
         return None
     table_name, parent = _PARENTS[name]
+    row = db.first_or_none(_prepare_parent_query(table_name, parent)(session, value))
+    return None if row is None or row[0] is None else _find_owner(session, id_name, parent, row[0])
+
+
+@cache
+def _prepare_parent_query(table_name: str, parent: str) -> Callable[[Session, str], Sequence[Any]]:
+    """Return a query for the column *parent* of the table's row with a given id."""
     table = Base.metadata.tables[table_name]
-    parent_id = session.scalar(sa.select(table.c[parent]).where(table.c.id == value))
-    return None if parent_id is None else _find_owner(session, id_name, parent, parent_id)
+
+    def select_parent(row_id: str) -> sa.Executable:
+        return sa.select(table.c[parent]).where(table.c.id == row_id)
+
+    return db.prepared_query(select_parent)
 
 
 def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments: Mapping[str, Any]) -> bool:
@@ -145,8 +156,9 @@ def _is_campaign_standard(session: Session, grant: RequestGrant) -> bool:
 
 def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assurance:
     """Return the assurance level of the URL's link or round, else its campaign, else the association."""
-    if request_id := "token" in arguments and links.find_request_id(session, arguments["token"]):
-        return get_request_stage(session, session.get_one(SignatureRequest, request_id)).assurance
+    request_id = links.find_request_id(session, arguments["token"]) if "token" in arguments else None
+    if request := request_id and db.get_row(session, SignatureRequest, request_id):
+        return get_request_stage(session, request).assurance
     round_id = _find_in_url(session, "round_id", arguments)
     if row := round_id and db.get_row(session, Round, round_id):
         return get_assurance(row.frame)
@@ -159,7 +171,7 @@ def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assuran
 
 def find_member_and_letter(session: Session, arguments: Mapping[str, Any]) -> tuple[str | None, str | None]:
     """Return the ids of the member and the letter that a URL refers to, each None if it does not."""
-    signoff = session.get(Signoff, arguments["signoff_id"]) if "signoff_id" in arguments else None
+    signoff = db.get_row(session, Signoff, arguments["signoff_id"]) if "signoff_id" in arguments else None
     member_id = signoff.member_id if signoff else arguments.get("member_id")
     return member_id, _find_in_url(session, "letter_id", arguments)
 
