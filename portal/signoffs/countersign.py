@@ -36,8 +36,9 @@ from portal.signoffs.models import (
 from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.rounds import separation_of_duties
-from portal.signoffs.rounds.closing import refuse_countersigning, take_snapshot
+from portal.signoffs.rounds.closing import take_snapshot
 from portal.signoffs.rounds.queries import build_round_view, get_countersigning, get_round_row
+from portal.signoffs.rounds.returning import refuse_countersigning
 from portal.signoffs.schedule.changes import require_changes_seen
 from portal.signoffs.seat_check import require_live_seat
 from portal.signoffs.signatures import Signature, find_own_signature

@@ -57,7 +57,6 @@ from portal.signoffs.rounds.closing import (
     close_due_rounds,
     close_round,
     close_round_if_due,
-    freeze_for_issue,
 )
 from portal.signoffs.rounds.extension import (
     extend_round,
@@ -66,6 +65,7 @@ from portal.signoffs.rounds.extension import (
     restrict_visibility,
 )
 from portal.signoffs.rounds.frame import restrict_to_supporter
+from portal.signoffs.rounds.freezing import freeze_for_issue
 from portal.signoffs.rounds.opening import add_to_roll, open_round
 from portal.signoffs.rounds.preview import OpeningDigests, RoundPreview, RoundTerms, preview_round
 from portal.signoffs.rounds.queries import (

@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.letters.issuance.snapshot import build_round_record
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import freezing
 from tests.sending.link_visitor import JANE, Visitor
 from tests.sending.sent_rounds import list_rounds
 from tests.support.sessions import restore_step_up
@@ -30,7 +30,7 @@ def sign(visitor, **fields):
 
 def list_signatories(app, office):
     def build(session, act, round_id):
-        frozen = closing.preview_issuance(session, act, round_id=round_id)
+        frozen = freezing.preview_issuance(session, act, round_id=round_id)
         return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])[0]
 
     return db.read(build, office.staff, list_rounds(office)[0].id)["signatories"]["named"]

@@ -13,7 +13,7 @@ from portal.core.permissions import Role
 from portal.letters.issuance.snapshot import build_round_record
 from portal.letters.preflight.contents import count_contents
 from portal.letters.record.disclosure import find_disclosures
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.frame import restrict_to_supporter
 from portal.works import service as works
 from portal.works.fields.identifiers import parse_prefixed_identifier
@@ -64,7 +64,7 @@ def answer(office, signer, title, confirm=True, minutes=0):
 
 def build_record(app, office, view):
     def build(session, act):
-        frozen = closing.preview_issuance(session, act, round_id=view.id)
+        frozen = freezing.preview_issuance(session, act, round_id=view.id)
         return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])
 
     return db.read(build, office.staff)
@@ -203,6 +203,6 @@ def test_officer_summary_counts_list_submitted_after_the_check(app, letter, is_c
     view = send(letter)
     Visitor(app).sign().press("Confirm and sign")
     record, schedule = build_record(app, letter, view)
-    frozen = db.read(closing.preview_issuance, letter.staff, round_id=view.id)
+    frozen = db.read(freezing.preview_issuance, letter.staff, round_id=view.id)
     contents = db.fetch(count_contents, frozen, record, schedule)
     assert contents.works.unchecked_lists == (0 if is_checked else 1)

@@ -21,7 +21,7 @@ from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import SPECIMENS
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import freezing
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.sending import sign_on_visitor as sign_on
 from tests.sending.link_visitor import JANE, read_mail, revise
@@ -36,7 +36,7 @@ DECLARED = "Ada Quill / President (declared by Jane Smith, not verified)"
 
 def build_record(app, office):
     def build(session, act, round_id):
-        frozen = closing.preview_issuance(session, act, round_id=round_id)
+        frozen = freezing.preview_issuance(session, act, round_id=round_id)
         return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])[0]
 
     return db.read(build, office.staff, office.column("SELECT id FROM round ORDER BY number")[-1])

@@ -21,7 +21,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers import service as answers
 from portal.signoffs.models import Round, Signoff
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.queries import build_round_view
 from tests.conftest import ON_POSTGRES
 from tests.signoffs.scenario import DEADLINE
@@ -441,7 +441,7 @@ def test_withdrawal_and_freeze_both_succeed_if_lock_is_removed(make_scenario, re
             return session.get(model, key, populate_existing=True)
 
         monkeypatch.setattr(tally, "get_verdict", verdict)
-        for module in (closing, answers):
+        for module in (freezing, answers):
             monkeypatch.setattr(module.db, "lock_row", unlocked)
         results = run_concurrently(scenario.freeze, lambda: scenario.withdraw(0, key=new_id()))
         assert not any(isinstance(result, Exception) for result in results), results

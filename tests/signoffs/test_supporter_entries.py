@@ -16,7 +16,7 @@ from portal.signoffs.answers.service import NewSignoff, build_signoff_row
 from portal.signoffs.consents import Naming
 from portal.signoffs.models import Decision, Signoff
 from portal.signoffs.preconditions import SubmissionRef
-from portal.signoffs.rounds.closing import preview_issuance
+from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.schedule.entries import list_entries, require_entries_seen
 from tests.signoffs.requests.helpers import configure
 

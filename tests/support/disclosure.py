@@ -13,7 +13,7 @@ from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
 from portal.signoffs import service as signoffs
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import freezing
 from tests.application.small_app import client_of
 from tests.conftest import make_actor
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
@@ -79,7 +79,7 @@ class Campaign:
 
     def build_record(self):
         def build(session, act):
-            frozen = closing.preview_issuance(session, act, round_id=self.scenario.round.id)
+            frozen = freezing.preview_issuance(session, act, round_id=self.scenario.round.id)
             return snapshot.build_round_record(session, act, frozen, None, self.installation)
 
         return db.read(build, self.staff)

@@ -28,7 +28,7 @@ from portal.letters.models import TRANSITIONS, Embargo, Issue, IssueState
 from portal.letters.service import build_issue_view
 from portal.members import service as members
 from portal.signoffs import preconditions
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import returning
 from portal.tasks import service as tasks
 
 MAX_REASON: Final = preconditions.MAX_REASON
@@ -49,7 +49,7 @@ def cancel_issue(session: Session, act: Actor, *, issue_id: str, reason: str) ->
         return build_issue_view(session, issue)
     if issue.state is not IssueState.reserved:
         raise Conflict(msg("A sealed letter cannot be cancelled. Withdraw it instead."))
-    closing.release_cancelled_round(
+    returning.release_cancelled_round(
         session, act, round_id=issue.round_id, reference=issue.reference, reason=reason
     )
     description = msg("Letter %(reference)s", reference=issue.reference)

@@ -32,8 +32,8 @@ from portal.letters.record import schema as records
 from portal.letters.record.presentation import describe_presentation
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine, RoundView
-from portal.signoffs.rounds import closing
 from portal.signoffs.rounds.frame import has_schedule
+from portal.signoffs.rounds.freezing import preview_issuance
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, TaskFile, TaskHandler, TaskProgress, TaskResult, TaskStep
 
@@ -80,7 +80,7 @@ def render_draft(act: Actor, *, round_id: str, edition: str, house: Installation
 def _build_draft_record(
     session: Session, act: Actor, *, round_id: str, house: Installation
 ) -> tuple[Mapping[str, Any], list[records.ScheduledWork], int]:
-    snapshot = closing.preview_issuance(session, act, round_id=round_id)
+    snapshot = preview_issuance(session, act, round_id=round_id)
     checked = preflight.check_snapshot(session, act, snapshot, house)
     reject_blocking(finding for finding in checked.findings if finding.code not in _HARMLESS_IN_DRAFTS)
     return checked.record, checked.works, snapshot.revision_number
@@ -101,7 +101,7 @@ def enqueue_draft(session: Session, act: Actor, *, round_id: str, edition: str) 
     Raise the errors of `render_draft` that can be detected in advance.
     """
     edition_kind = _parse_edition(edition)
-    closing.preview_issuance(session, act, round_id=round_id)
+    preview_issuance(session, act, round_id=round_id)
     return tasks.enqueue_task(
         session,
         act,

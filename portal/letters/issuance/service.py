@@ -62,7 +62,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import get_narrowed_answers
 from portal.signoffs.dto import RoundView
-from portal.signoffs.rounds import closing, deferral
+from portal.signoffs.rounds import closing, deferral, freezing
 from portal.signoffs.rounds.queries import find_carried_round
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, TaskStep
@@ -196,7 +196,7 @@ def _reserve(
 ) -> IssueView:
     if original := drafting.load_letter(session, letter_id).supplements:
         require_in_force(build_issue_view(session, get_issue_by_reference(session, original.reference)))
-    snapshot = closing.freeze_for_issue(
+    snapshot = freezing.freeze_for_issue(
         session, act, letter_id=letter_id, changes_digest=changes_digest, entries=entries
     )
     existing = find_live_issue(session, letter_id)

@@ -48,7 +48,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.dto import IssuanceSnapshot
 from portal.signoffs.offline.queries import list_pending_withdrawals
 from portal.signoffs.quorum.evaluation import LocalizedName
-from portal.signoffs.rounds import closing, frame, progress
+from portal.signoffs.rounds import frame, freezing, progress
 from portal.signoffs.rounds.preflight import PlannedLetter
 from portal.signoffs.rounds.roll import build_roll, parse_rule_for_roll
 from portal.signoffs.supporters import list_awaited_supporters
@@ -223,7 +223,7 @@ def review_round(session: Session, act: Actor, *, round_id: str, house: Installa
 
     Raise `Conflict` if the round leads to no letter or has its number.
     """
-    frozen = closing.preview_issuance(session, act, round_id=round_id)
+    frozen = freezing.preview_issuance(session, act, round_id=round_id)
     if findings := tuple(_check_supplement(session, frozen.frame)):
         return RoundReview(findings, None)
     checked = check_snapshot(session, act, frozen, house)
@@ -321,7 +321,7 @@ def _check_typed_signatories(document: Document) -> Iterator[Finding]:
 
 
 def _check_withdrawals(session: Session, round_id: str) -> Iterator[Finding]:
-    """Report the offline withdrawals for which `closing.freeze_for_issue` would reject the letter."""
+    """Report the offline withdrawals for which `freezing.freeze_for_issue` would reject the letter."""
     for withdrawal in list_pending_withdrawals(session, round_id):
         message = msg(
             "%(company)s’s withdrawal of its answer is awaiting confirmation by staff.",

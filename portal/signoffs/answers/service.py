@@ -60,10 +60,11 @@ from portal.signoffs.preconditions import (
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.receipts.labels import format_printed_person
-from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
+from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.deferral import require_not_carried
 from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
 from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, get_round_row
+from portal.signoffs.rounds.returning import return_if_quorum_lost
 from portal.signoffs.seat_check import require_live_seat
 
 

@@ -63,8 +63,9 @@ from portal.signoffs.preconditions import (
     validate_answer_content,
 )
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
-from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
+from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.queries import build_round_view
+from portal.signoffs.rounds.returning import return_if_quorum_lost
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
 OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"

@@ -1,4 +1,4 @@
-"""Close or cancel a round, and freeze a carried round for issuance.
+"""End an open round: carry, pause, lapse or cancel it.
 
 Each decision locks the round's row and recounts the votes in the same transaction. To avoid deadlocks, always
 take locks in the order campaign, round, letter.
@@ -13,22 +13,16 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns import service as campaigns
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, system_actor
-from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import join_messages, msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.drafting import service as drafting
-from portal.members import service as members
 from portal.signoffs import emails, tally
-from portal.signoffs.amendment_rules import AnswerValidity
-from portal.signoffs.answers.narrowing import get_narrowed_answers
-from portal.signoffs.dto import IssuanceSnapshot, RoundView
+from portal.signoffs.dto import RoundView
 from portal.signoffs.models import (
-    COUNTERSIGNING_TRANSITIONS,
     ROUND_TRANSITIONS,
     CloseCode,
     Countersigning,
@@ -37,23 +31,15 @@ from portal.signoffs.models import (
     RoundState,
     SnapshotEvent,
 )
-from portal.signoffs.offline.queries import require_no_pending_withdrawal
 from portal.signoffs.preconditions import MAX_REASON
-from portal.signoffs.quorum.evaluation import Verdict
 from portal.signoffs.receipts.document import format_evidence_time
-from portal.signoffs.rounds import deferral, progress
+from portal.signoffs.rounds import progress
 from portal.signoffs.rounds.queries import (
     build_round_view,
-    find_carried_row,
-    get_countersigning,
-    get_roll,
-    get_round_row,
     list_roll_member_ids,
 )
-from portal.signoffs.schedule import changes, snapshots
+from portal.signoffs.schedule import snapshots
 from portal.signoffs.schedule.entries import get_signatures
-
-# --- Closing ---
 
 
 def close_round(session: Session, act: Actor, *, round_id: str, answers_checked: bool = False) -> RoundView:
@@ -363,205 +349,3 @@ def close_due_rounds(act: Actor) -> int:
     for round_id in round_ids:
         db.run(close_round_if_due, act, round_id)
     return len(round_ids)
-
-
-# --- Countersigning and issuance ---
-
-
-def refuse_countersigning(
-    session: Session, act: Actor, row: Round, *, reason: str | None, quorum_lost: bool = False
-) -> None:
-    """Return a carried letter to drafting. Package-internal; the caller must hold the round's lock."""
-    _mark_refused(session, act, row, reason).quorum_lost = quorum_lost
-    session.flush()
-    view = build_round_view(session, row)
-    kind = "signoffs:round:quorum_lost" if quorum_lost else "signoffs:countersigning:refused"
-    log.append(session, act, kind, row.id, {})
-    template = "signoffs/quorum_lost" if quorum_lost else "signoffs/refused"
-    emails.notify_staff(
-        session,
-        act,
-        template=template,
-        round_=view,
-        roles=(Role.case_manager, Role.officer),
-        context={"reason": reason},
-    )
-    # Omit the officer's reason: it is internal to the association and may mention another member.
-    emails.notify_members(
-        session,
-        act,
-        template="signoffs/sent_back",
-        round_=view,
-        member_ids=_list_returned_ids(session, view),
-        context={"quorum_lost": quorum_lost},
-    )
-
-
-def _list_returned_ids(session: Session, view: RoundView) -> list[str]:
-    """Return those that a return to drafting concerns: for a supplement, only those it would have added."""
-    if "supplements" not in view.frame:
-        return sorted(list_roll_member_ids(session, view.id))
-    answers = {
-        **tally.get_latest_answers(session, view.id),
-        **tally.get_latest_answers(session, view.id, supporters=True),
-    }
-    return [member_id for member_id, answer in answers.items() if answer.approves]
-
-
-def return_if_quorum_lost(session: Session, act: Actor, row: Round) -> None:
-    """Return a carried letter to drafting if it has lost its quorum. The caller must lock the round."""
-    countersigning = get_countersigning(session, row)
-    if countersigning is None or countersigning.state is CountersigningState.refused:
-        return
-    if not tally.get_verdict(session, row.id, act.at).reached:
-        refuse_countersigning(session, act, row, reason=None, quorum_lost=True)
-
-
-def freeze_for_issue(
-    session: Session,
-    act: Actor,
-    *,
-    letter_id: str,
-    changes_digest: str | None = None,
-    entries: str | None = None,
-) -> IssuanceSnapshot:
-    """Lock, recount and freeze the letter's carried round, within the issuing transaction.
-
-    Idempotent. Raises `NotFound` if the letter does not exist, and `Conflict` if it is not carried, is
-    superseded, has lost its quorum, lacks a countersignature or has a withdrawal awaiting confirmation.
-    *changes_digest* and *entries* are as in `changes.require_changes_seen`.
-    """
-    letter = drafting.load_letter(session, letter_id)
-    # Lock the campaign first, as in `open_round`, because the issue's row references it.
-    campaigns.lock_campaign(session, letter.campaign_id)
-    carried = find_carried_row(session, letter_id)
-    if carried is None:
-        raise Conflict(msg("The letter has not been approved, or an officer has returned it to drafting."))
-    row = db.lock_row(session, Round, carried.id)
-    drafting.lock_letter(session, letter_id)
-    view = build_round_view(session, row)
-    if row.frozen_at is None:
-        _require_issuable(view)
-        require_no_pending_withdrawal(session, row.id)
-        _require_no_waiting_supporter(session, act, view)
-        changes.require_changes_seen(session, row.id, act.at, changes_digest, entries)
-    verdict = tally.get_verdict(session, row.id, act.at)
-    if not verdict.reached:
-        raise Conflict(
-            msg(
-                "The quorum is no longer met. Still needed: %(missing)s.",
-                missing=join_messages(verdict.missing),
-            )
-        )
-    if row.frozen_at is None:
-        row.frozen_at = act.at
-        session.flush()
-    return _build_snapshot(session, act.at, row, view, verdict)
-
-
-def _require_no_waiting_supporter(session: Session, act: Actor, view: RoundView) -> None:
-    """Raise `Conflict` while a supporter's objection period runs: the letter would leave it out."""
-    answers = tally.get_latest_answers(session, view.id, supporters=True) if view.amendments else {}
-    if AnswerValidity.waits in tally.get_answer_validities(session, view.id, answers, act.at).values():
-        raise Conflict(
-            msg("Supporters can still object to a correction. Issue the letter after the objection period.")
-        )
-
-
-def release_cancelled_round(
-    session: Session, act: Actor, *, round_id: str, reference: str, reason: str
-) -> None:
-    """Return the letter to drafting because its number was cancelled, and notify staff and members.
-
-    Its approvals and countersignatures cannot be reused. The caller checks access and logs the action.
-    """
-    campaigns.lock_campaign(session, build_round_view(session, get_round_row(session, round_id)).campaign_id)
-    row = db.lock_row(session, Round, round_id)
-    countersigning = _mark_refused(session, act, row, reason)
-    countersigning.void_reference, row.frozen_at = reference, None
-    session.flush()
-    view = build_round_view(session, row)
-    emails.notify_staff(
-        session,
-        act,
-        template="signoffs/number_cancelled",
-        round_=view,
-        roles=(Role.case_manager, Role.officer),
-        context={"reference": reference, "reason": reason},
-    )
-    emails.notify_members(
-        session,
-        act,
-        template="signoffs/sent_back",
-        round_=view,
-        member_ids=members.include_merge_targets(session, _list_returned_ids(session, view)),
-        context={"quorum_lost": False, "void_reference": reference},
-    )
-
-
-def _mark_refused(session: Session, act: Actor, row: Round, reason: str | None) -> Countersigning:
-    countersigning = session.get_one(Countersigning, row.id)
-    countersigning.state = transition(
-        COUNTERSIGNING_TRANSITIONS,
-        countersigning.state,
-        CountersigningState.refused,
-        msg("The countersigning process"),
-    )
-    countersigning.reason, countersigning.closed_at, countersigning.closed_by = reason, act.at, act.person_id
-    session.flush()
-    deferral.schedule_carry_over(session, act, build_round_view(session, row))
-    return countersigning
-
-
-def preview_issuance(session: Session, act: Actor, *, round_id: str) -> IssuanceSnapshot:
-    """Return what the letter would be issued from now, without freezing or locking anything.
-
-    This is used for previews, so the round may still be open and need not have a quorum. Raises `NotFound`,
-    or `Conflict` if the round can no longer produce a letter or already has.
-    """
-    require_permission(act, Permission.countersignature_read)
-    row = get_round_row(session, round_id)
-    view = build_round_view(session, row)
-    if row.frozen_at is not None:
-        raise Conflict(msg("The letter already has a reference number, so the draft is no longer available."))
-    if not view.leads_to_letter:
-        raise Conflict(msg("This revision will not be issued. See the latest revision."))
-    return _build_snapshot(session, act.at, row, view, tally.get_verdict(session, row.id, act.at))
-
-
-def _build_snapshot(
-    session: Session, at: datetime, row: Round, view: RoundView, verdict: Verdict
-) -> IssuanceSnapshot:
-    lines, signoffs = get_roll(session, row.id), get_narrowed_answers(session, view, at)
-    revision = drafting.load_revision(session, view.revision_id)
-    mandate = row.consent_texts["texts"]["mandate"]
-    return IssuanceSnapshot(
-        round_id=row.id,
-        letter_id=row.letter_id,
-        campaign_id=view.campaign_id,
-        revision_id=revision.id,
-        revision_number=revision.number,
-        revision_digest=revision.digest,
-        document=revision.document,
-        rule=row.rule,
-        rule_sentence=view.rule_sentence,
-        verdict=verdict,
-        roll=lines,
-        signoffs=tally.filter_approvals(row.rule, signoffs),
-        countersignatures=view.countersigning.signatures if view.countersigning else (),
-        mandate={"text": dict(mandate), "digest": digest_of(mandate)},
-        frame=row.frame,
-        frame_digest=row.frame_digest,
-        opened_by=row.opened_by,
-    )
-
-
-def _require_issuable(view: RoundView) -> None:
-    if view.state is not RoundState.carried or view.countersigning is None:
-        raise Conflict(msg("The letter has not been approved."))
-    if view.countersigning.state is not CountersigningState.complete:
-        raise Conflict(msg("The letter does not yet have all the required countersignatures."))
-    if view.superseded:
-        raise Conflict(
-            msg("A newer revision has been published since the letter was sent for signature. Send it again.")
-        )

@@ -35,8 +35,9 @@ from portal.signoffs.offline.queries import PendingWithdrawal, list_pending_with
 from portal.signoffs.preconditions import MAX_REASON, SubmissionRef, get_removal_error
 from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.requests.service import list_revoked_signers, revoke_signer_requests
-from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
+from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.queries import build_round_view
+from portal.signoffs.rounds.returning import return_if_quorum_lost
 from portal.signoffs.seat_check import require_live_seat
 
 VOID_LOG_KIND: Final = "signoffs:signoff:voided"

@@ -15,7 +15,7 @@ from portal.drafting.readiness import service as readiness
 from portal.letters.issuance import service as issuance
 from portal.signoffs.answers import preparation
 from portal.signoffs.answers import service as answers
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import freezing
 from tests.letters.world import open_test_installation
 from tests.signoffs.histories import soak
 from tests.signoffs.histories.base import make_world
@@ -111,7 +111,7 @@ def replay(machine_class, steps):
         (answers, "return_if_quorum_lost", [*CARRIED, ("withdraw", 0, 1)]),
         (answers, "close_if_past_deadline", [*OPEN, ("answer", 0, 0, FULL_APPROVAL), ("answer", 1, 0, FULL_APPROVAL), ("wait", 24, False), ("withdraw", 0, 1)]),
         (preparation, "check_two_person_rule", [("start", True, True, False), *OPEN[1:], ("load_page", 0), ("submit_loaded_form", 0, 0, FULL_APPROVAL)]),
-        (closing, "_require_issuable", [*CARRIED, ("issue",)]),
+        (freezing, "_require_issuable", [*CARRIED, ("issue",)]),
     ],
     ids=["too late", "another screen", "quorum lost", "after the deadline", "one person", "no officer"],
 )  # fmt: skip

@@ -12,7 +12,7 @@ from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.issuance.snapshot import build_round_record
 from portal.signoffs import jobs
 from portal.signoffs import service as signoffs
-from portal.signoffs.rounds.closing import preview_issuance
+from portal.signoffs.rounds.freezing import preview_issuance
 from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
 from portal.works.lists.service import reopen_list

@@ -20,7 +20,7 @@ from portal.letters.record.schema import EditionKind
 from portal.members import service as members
 from portal.ops.backup.file_refs import list_required_digests
 from portal.signoffs.answers.entry import build_entry, describe_signer
-from portal.signoffs.rounds import closing
+from portal.signoffs.rounds import freezing
 from tests.signoffs.requests.helpers import configure
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import get_answer, read_defaults, request_signer
@@ -71,7 +71,7 @@ def get_installation(site):
 
 def preview_edition(site, round_id, edition):
     def build(session, act):
-        frozen = closing.preview_issuance(session, act, round_id=round_id)
+        frozen = freezing.preview_issuance(session, act, round_id=round_id)
         frozen = replace(
             frozen, signoffs=tuple(replace(signoff, submission_id=None) for signoff in frozen.signoffs)
         )
