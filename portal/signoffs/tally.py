@@ -155,6 +155,15 @@ def get_latest_answers(
     return {signoff.member_id: signoff for signoff in signoffs if signoff.vote_choice is not None}
 
 
+def list_signatory_ids(session: Session, round_id: str) -> list[str]:
+    """Return the members and supporters whose latest answer is an approval, even one that is stale."""
+    answers = {
+        **get_latest_answers(session, round_id),
+        **get_latest_answers(session, round_id, supporters=True),
+    }
+    return [member_id for member_id, answer in answers.items() if answer.approves]
+
+
 def list_supporter_signoffs(session: Session, round_id: str, at: datetime) -> tuple[SignoffView, ...]:
     """Return the supporters' signatures that count for the current text at time *at*, by member id."""
     answers = get_latest_answers(session, round_id, supporters=True)

@@ -50,11 +50,7 @@ def resume_open_rounds(session: Session, act: Actor, *, backup_at: datetime) -> 
     for row in session.scalars(carried).all():
         view = build_round_view(session, row)
         if view.leads_to_letter:
-            answers = {
-                **tally.get_latest_answers(session, row.id),
-                **tally.get_latest_answers(session, row.id, supporters=True),
-            }
-            signatories = [member_id for member_id, answer in answers.items() if answer.approves]
+            signatories = tally.list_signatory_ids(session, row.id)
             _ask_to_check(session, act, view, signatories, backup_at, asked)
     return len(rows)
 

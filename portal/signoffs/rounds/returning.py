@@ -116,8 +116,4 @@ def _list_returned_ids(session: Session, view: RoundView) -> list[str]:
     """Return those that a return to drafting concerns: for a supplement, only those it would have added."""
     if "supplements" not in view.frame:
         return sorted(list_roll_member_ids(session, view.id))
-    answers = {
-        **tally.get_latest_answers(session, view.id),
-        **tally.get_latest_answers(session, view.id, supporters=True),
-    }
-    return [member_id for member_id, answer in answers.items() if answer.approves]
+    return tally.list_signatory_ids(session, view.id)
