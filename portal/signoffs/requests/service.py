@@ -145,7 +145,7 @@ def request_comments(
     A person who has already received the same request is not emailed again.
     """
     require_permission(act, Permission.round_remind)
-    _lock_campaign(session, None, letter_id)
+    drafting.lock_letter_campaign(session, letter_id)
     stage = build_draft_stage(session, drafting.lock_letter(session, letter_id))
     if not stage.takes_comments:
         raise Conflict(msg("This letter has already been sent for signature."))
@@ -306,7 +306,7 @@ def needs_step_up(session: Session, campaign_id: str) -> bool:
 def _lock_campaign(session: Session, round_id: str | None, letter_id: str | None) -> None:
     """Serialize changes of signer across the case's letters. This lock comes before those of a stage."""
     letter_id = get_round_row(session, round_id).letter_id if round_id else letter_id
-    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id or "").campaign_id)
+    drafting.lock_letter_campaign(session, letter_id or "")
 
 
 def _lock_stage(session: Session, round_id: str | None, letter_id: str | None, member_id: str) -> Stage:

@@ -17,7 +17,6 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
@@ -377,7 +376,7 @@ def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -
     without a personal link can only be reminded. Raises `Conflict`, with the reason, if nothing can be sent.
     """
     require_permission(act, Permission.round_remind)
-    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
+    drafting.lock_letter_campaign(session, letter_id)
     stage = lock_stage(session, letter_id, member_id)
     row = _lock_signer(session, stage, member_id)
     was_locked = row is not None and row.wrong_codes >= MAX_WRONG_CODES
