@@ -63,7 +63,7 @@ def test_pages_show_no_exhibit_or_member_and_every_link_on_them_works(site, supp
     for page in pages:
         assert page.status_code == 200, page.request.path
         for hidden in (
-            exhibit["sha256"][:8],
+            exhibit["sha256"].removeprefix("sha256:")[:8],
             "Company 0",
             "works list",
             "internal approval",
