@@ -82,6 +82,15 @@ def test_successful_attempts_do_not_count_against_wider_limit(database):
     assert [attempt(limit=wide) for _ in range(3)] == [True, True, False]
 
 
+def test_refund_without_an_attempt_grants_no_extra_attempts(database):
+    wide = RateLimit("wide", ("x",), free=2)
+    db.run(rate_limits.refund_attempt, system_actor(AT), limits=(LIMIT, wide))
+    attempt(limit=wide)
+    for _ in range(3):
+        db.run(rate_limits.refund_attempt, system_actor(AT), limits=(LIMIT, wide))
+    assert [attempt(limit=wide) for _ in range(3)] == [True, True, False]
+
+
 def test_signing_in_to_own_account_does_not_refund_failed_guesses(database):
     """A successful sign-in refunds only its own attempt."""
     wide = RateLimit("wide", ("x",), free=3)

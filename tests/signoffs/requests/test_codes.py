@@ -13,6 +13,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.requests.recipients import list_round_recipients
 from tests.application.rows import insert
+from tests.bench.query_counter import count_queries
 from tests.signoffs.requests.helpers import (
     EMAIL,
     anonymous_actor,
@@ -54,6 +55,13 @@ def test_opening_link_writes_nothing_and_masks_email_address(vote):
         False,
     )
     assert EMAIL not in repr(link)
+
+
+def test_sending_code_stays_within_sql_statement_budget(vote):
+    token = send_request(vote)
+    with count_queries() as counts:
+        db.run(codes.send_code, anonymous_actor(), token=token)
+    assert counts.statements <= 19
 
 
 @pytest.mark.asvs("6.5.2")
