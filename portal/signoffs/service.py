@@ -57,7 +57,6 @@ from portal.signoffs.rounds.closing import (
     close_due_rounds,
     close_round,
     close_round_if_due,
-    freeze_for_issue,
 )
 from portal.signoffs.rounds.extension import (
     extend_round,
@@ -66,6 +65,7 @@ from portal.signoffs.rounds.extension import (
     restrict_visibility,
 )
 from portal.signoffs.rounds.frame import restrict_to_supporter
+from portal.signoffs.rounds.freezing import freeze_for_issue
 from portal.signoffs.rounds.opening import add_to_roll, open_round
 from portal.signoffs.rounds.preview import OpeningDigests, RoundPreview, RoundTerms, preview_round
 from portal.signoffs.rounds.queries import (
@@ -305,7 +305,7 @@ def get_last_approved_revision(session: Session, act: Actor, *, letter_id: str) 
 def get_receipt(session: Session, act: Actor, *, signoff_id: str) -> ReceiptView:
     """Return a sign-off's receipt. Raises `NotFound` unless the actor is staff or of that member."""
     require_permission(act, Permission.signoff_read)
-    row = session.get(Signoff, signoff_id)
+    row = db.get_row(session, Signoff, signoff_id)
     if row is None or not (act.is_staff or row.member_id in members.list_represented_ids(session, act)):
         raise NotFound
     return build_receipt_view(session, row)
