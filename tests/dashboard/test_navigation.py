@@ -65,12 +65,13 @@ def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id
         assert other not in steps
 
 
-def test_checklist_asks_nothing_more_of_a_company_that_declined(app_and_letter):
-    app, letter = app_and_letter
-    letter.start_supplement()
-    letter.scenario.open("1")
-    letter.scenario.sign(5, "decline", reason="No.")
-    steps = client_for(app, letter.member(5).person_id).get(f"/campaigns/{letter.scenario.campaign_id}/steps")
+def test_checklist_asks_nothing_more_of_a_company_that_declined(site):
+    site.scenario.submissions.clear()
+    site.scenario.open(deadline=NOW + timedelta(days=4))
+    site.scenario.sign(0, "decline", reason="No.")
+    steps = client_for(site.app, site.member(0).person_id).get(
+        f"/campaigns/{site.scenario.campaign_id}/steps"
+    )
     assert "Your company has answered." in steps.text
     assert "To do" not in steps.text
 
