@@ -173,5 +173,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
         updated, saved = MultiDict(submitted), parse_qs(self.encode_terms(), keep_blank_values=True)
         for name, shown_values in parse_qs(submitted.get("shown", ""), keep_blank_values=True).items():
             if name in saved and set(submitted.getlist(name) or [""]) == set(shown_values):
-                updated.setlist(name, saved[name])
+                # A checkbox takes any submitted value as its own, so an empty one could never be ticked.
+                is_unticked = isinstance(self[name], BooleanField) and not self[name].data
+                updated.setlist(name, [] if is_unticked else saved[name])
         return updated

@@ -3,6 +3,7 @@
 import html
 from datetime import timedelta
 
+import lxml.html
 import pytest
 import time_machine
 
@@ -107,6 +108,7 @@ def test_stale_review_page_does_not_revert_terms_chosen_since(site, office):  # 
     office.edit("keep", "never raise")
     digest = html.unescape(read_review_form(stale)["shown"][0])
     error_page = press(site, stale, 409, send="1", shown=digest, visibility="counts")
+    assert "" not in lxml.html.fromstring(error_page).xpath("//input[@type='checkbox']/@value")
     press(site, error_page, 303, send="1", note="Stronger.")
     second, first = list_rounds(office)
     assert (second.rule, second.frame["presentation"]) == (first.rule, first.frame["presentation"])
