@@ -208,6 +208,11 @@ def edit(member_id: str) -> ResponseReturnValue:
         except (ValidationError, Conflict) as error:
             problems, duplicate = collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
+            if not set(view.names.values()) <= set(form.row.names.values()):
+                message = msg(
+                    "A letter that is already out for signature keeps the old name, unless you send it again."
+                )
+                flash_message(message)
             return flash_and_redirect(msg("Member updated."), "members.show", member_id=member_id)
     page = render_template(
         "members/edit.html", form=form, member=view, problems=problems, duplicate=duplicate

@@ -265,6 +265,16 @@ def test_bulk_invitation_page_sends_only_valid_previewed_lines(staff, tmp_path):
     assert "has already been invited" in text
 
 
+@pytest.mark.parametrize(
+    ("changes", "is_warned"), [({"name_en": "Kumo Games Inc."}, True), ({"weight": "5"}, False)]
+)
+def test_renaming_a_member_warns_about_letters_out_for_signature(staff, changes, is_warned):
+    path = staff.post("/members/new", **member_fields())
+    digest = staff.get(path + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    staff.post(path + "/edit", **member_fields(**changes), shown=digest)
+    assert ("keeps the old name" in staff.get(path)) == is_warned
+
+
 def test_uploaded_invitation_file_is_converted_to_editable_lines(staff):
     make_member()
     data = {
