@@ -7,7 +7,7 @@ from typing import Any, Self
 
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField, FileRequired
-from wtforms import BooleanField, DateTimeLocalField, SelectField, StringField, TextAreaField
+from wtforms import BooleanField, DateTimeLocalField, HiddenField, SelectField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal.evidence.service import ExhibitView, ExpectedExhibit
@@ -36,6 +36,7 @@ class ExhibitDescriptionForm(Form):
     note_en = TextAreaField(_l("Description in English"), validators=_limit("note"))
     note_ja = TextAreaField(_l("Description in Japanese"), validators=_limit("note"))
     addressee_only = BooleanField(_l("Omit this exhibit from the public edition"))
+    shown = HiddenField()
 
     @classmethod
     def for_exhibit(cls, exhibit: ExhibitView) -> Self:
@@ -50,6 +51,7 @@ class ExhibitDescriptionForm(Form):
             work=exhibit.work,
             prompt=exhibit.prompt,
             addressee_only=exhibit.addressee_only,
+            shown=exhibit.description_digest,
         )
 
     @property
@@ -73,7 +75,7 @@ class ExhibitDescriptionForm(Form):
         # Browsers submit line breaks as CR LF, which must not count as an edit of the prompt.
         if (values["prompt"] or "").splitlines() == (exhibit.prompt or "").splitlines():
             del values["prompt"]
-        return values
+        return {**values, "shown": self.shown.data}
 
 
 class ExhibitForm(ExhibitDescriptionForm):

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import lxml.html
 import pytest
 import sqlalchemy as sa
 
@@ -90,6 +91,16 @@ def test_removed_exhibit_is_not_reported_missing_and_brief_allows_number_gaps(sc
     ]
     with_gap = {**brief, "exhibits": [*brief["exhibits"], {**brief["exhibits"][0], "number": 7}]}
     assert [exhibit.number for exhibit in brief_from_json(with_gap).exhibits] == [1, 2, 3, 4, 7]
+
+
+def test_old_tab_cannot_undo_a_later_edit(app, scenario, files):
+    exhibit = add(scenario, files)
+    client, path = client_with_new_seat(app, scenario.staff), f"/exhibits/{exhibit.id}/edit"
+    (form,) = lxml.html.fromstring(client.get(path).text).xpath("//form[.//input[@name='shown']]")
+    assert client.post(path, data={**dict(form.form_values()), "addressee_only": "y"}).status_code == 303
+    rejected = submit(client, path, title_en="Typed in the old tab", shown=form.fields["shown"])
+    assert all(text in rejected.text for text in ("nothing was saved", "Typed in the old tab"))
+    assert load(scenario)[0].addressee_only
 
 
 def test_staff_edit_and_remove_an_exhibit_on_its_page(app, scenario, files):

@@ -16,7 +16,7 @@ from wtforms.validators import Length, Optional
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.evidence import offers, service, takedown_formats, takedowns
@@ -102,7 +102,7 @@ def edit(exhibit_id: str) -> ResponseReturnValue:
     exhibit = db.read(service.get_exhibit, act, exhibit_id=exhibit_id)
     form = ExhibitDescriptionForm.for_exhibit(exhibit)
     if form.validate_on_submit():
-        with form.catch_errors(ValidationError, inline=False):
+        with form.catch_errors(ValidationError, StaleDataError, inline=False):
             db.run(service.edit_exhibit, act, exhibit_id=exhibit_id, **form.get_changes(exhibit))
             message = msg(
                 "Exhibit %(n)s saved. Letters already sent for signature still use the earlier version of "
