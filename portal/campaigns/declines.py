@@ -1,4 +1,4 @@
-"""Find the companies that declined to sign, and what the case keeps from them. Nothing here checks access.
+"""Find the companies that declined or are not signing, and what the case keeps from them. No access check.
 
 A company has declined if that was its last answer in the case, under any of its merged IDs. Withdrawals are
 ignored. It can read what it was asked about, but nothing that came later, which may describe the replies.
@@ -38,19 +38,29 @@ def has_declined(session: Session, campaign_id: str, member_ids: Collection[str]
     return _find_decline_time(session, campaign_id, tuple(member_ids)) is not None
 
 
-def is_hidden_by_decline(
+def is_hidden_from(
     session: Session, campaign_id: str, member_ids: Collection[str], *, changed_at: datetime, is_public: bool
 ) -> bool:
-    """Return True if the company has declined, and so may not see something that the case's members share.
+    """Return True if a company that is not signing may not see something that the case's members share.
 
-    It sees what has not changed since it declined or was last asked to sign. What the public edition would
-    omit, it sees only while it can still change its answer.
+    One that has declined sees what has not changed since then, or since it was last asked to sign. What the
+    public edition would omit is, after a decline or the first issue, only for the companies whose last
+    answer is a signature and those that are now being asked to sign it.
     """
-    if (declined_at := _find_decline_time(session, campaign_id, tuple(member_ids))) is None:
+    ids = tuple(member_ids)
+    declined_at = _find_decline_time(session, campaign_id, ids)
+    if is_public and declined_at is None:
         return False
-    rounds = _list_rounds(session, campaign_id, tuple(member_ids))
-    is_later = changed_at > max([declined_at, *(row.opened_at for row in rounds)])
-    return is_later or not (is_public or any(row.state == "open" for row in rounds))
+    rounds = _list_rounds(session, campaign_id, ids)
+    asked = [row for row in rounds if row.is_on_roll]
+    if declined_at and changed_at > max([declined_at, *(row.opened_at for row in asked)]):
+        return True
+    if is_public or not (declined_at or any(row.frozen_at for row in rounds)):
+        return False
+    has_signed = any(
+        row.decision.startswith("approve") for row in _list_answers(session, campaign_id, ids)[:1]
+    )
+    return not has_signed and not any(row.state == "open" and changed_at <= row.opened_at for row in asked)
 
 
 @db.cached_query
@@ -71,35 +81,38 @@ def list_excluded_members(session: Session, campaign_id: str, letter_number: int
     if not any(row.frozen_at and row.number < original.number for row in rounds.values()):
         return frozenset()
     merged = map_merged_ids(session)
-    answers = reversed(session.execute(_select_answers(campaign_id)).all())
+    answers = reversed(
+        session.execute(_select_answers(campaign_id).where(_SIGNOFFS.c.decision != "withdraw")).all()
+    )
     decisions = {merged.get(answer.member_id, answer.member_id): answer.decision for answer in answers}
     asked = {merged.get(key, key) for key in session.scalars(_select_asked({letter.id, original.id}))}
     return frozenset(key for key, decision in decisions.items() if decision == "decline") - asked
 
 
-@db.cached_query
 def _find_decline_time(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> datetime | None:
-    query = _select_answers(campaign_id).where(_SIGNOFFS.c.member_id.in_(member_ids))
-    last = session.execute(query.limit(1)).first()
+    answers = (row for row in _list_answers(session, campaign_id, member_ids) if row.decision != "withdraw")
+    last = next(answers, None)
     return last.at if last and last.decision == "decline" else None
 
 
 @db.cached_query
+def _list_answers(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> Sequence[Any]:
+    return session.execute(_select_answers(campaign_id).where(_SIGNOFFS.c.member_id.in_(member_ids))).all()
+
+
+@db.cached_query
 def _list_rounds(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> Sequence[Any]:
-    query = sa.select(ROUNDS.c.opened_at, ROUNDS.c.state).select_from(
-        _CASE_ROUNDS.join(_ROLL, _IS_ROLL_OF_ROUND)
-    )
-    return session.execute(
-        query.where(LETTERS.c.campaign_id == campaign_id, _ROLL.c.member_id.in_(member_ids))
-    ).all()
+    is_on_roll = sa.exists().where(_IS_ROLL_OF_ROUND, _ROLL.c.member_id.in_(member_ids)).label("is_on_roll")
+    query = sa.select(ROUNDS.c.opened_at, ROUNDS.c.frozen_at, ROUNDS.c.state, is_on_roll)
+    return session.execute(query.select_from(_CASE_ROUNDS).where(LETTERS.c.campaign_id == campaign_id)).all()
 
 
 def _select_answers(campaign_id: str) -> sa.Select[Any, Any, Any]:
-    """Select the case's answers, newest first."""
+    """Select the case's answers and withdrawals, newest first."""
     return (
         sa.select(_SIGNOFFS.c.member_id, _SIGNOFFS.c.decision, _SIGNOFFS.c.at)
         .select_from(_CASE_ROUNDS.join(_SIGNOFFS, _SIGNOFFS.c.round_id == ROUNDS.c.id))
-        .where(LETTERS.c.campaign_id == campaign_id, _SIGNOFFS.c.decision != "withdraw")
+        .where(LETTERS.c.campaign_id == campaign_id)
         .order_by(_SIGNOFFS.c.at.desc(), _SIGNOFFS.c.id.desc())
     )
 

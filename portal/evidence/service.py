@@ -12,12 +12,12 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.campaigns.declines import is_hidden_by_decline
+from portal.campaigns.declines import is_hidden_from
 from portal.campaigns.sharing import is_withheld
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
-from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.errors import FieldError, NotFound, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
@@ -59,6 +59,12 @@ class ExhibitView:
     edited_at: datetime | None = None
     offered_by: str | None = None
     added_at: datetime | None = None
+
+    @property
+    def description_digest(self) -> str:
+        """The digest of what staff can edit, with which a form detects a change made after it was opened."""
+        texts = [self.title, self.note, self.url, self.prompt, self.product, self.work]
+        return digest_of([*texts, self.addressee_only])
 
 
 @dataclass(frozen=True)
@@ -161,17 +167,26 @@ def edit_exhibit(
     product: str | None = None,
     work: str | None = None,
     addressee_only: bool | None = None,
+    shown: str | None = None,
 ) -> ExhibitView:
     """Change an exhibit's description or audience. None keeps a value, and an empty value clears it.
 
     The number, file and capture time never change. Rounds that have opened keep what they froze.
 
     Raise `ValidationError` if a changed text cannot be printed, and `NotFound` if the exhibit was removed.
+    Raise `StaleDataError` if *shown*, the `ExhibitView.description_digest` of the form, is out of date.
     """
     require_permission(act, Permission.exhibit_add)
     row = _lock_exhibit(session, act, exhibit_id)
     if row.removed_at is not None:
         raise NotFound
+    if shown and shown != _to_view(row).description_digest:
+        raise StaleDataError(
+            msg(
+                "This exhibit was changed after you opened this page, so nothing was saved. Open it again "
+                "and repeat your changes."
+            )
+        )
     values = clean_texts(title=title, note=note, url=url, prompt=prompt, product=product, work=work)
     if addressee_only is not None:
         values["addressee_only"] = addressee_only
@@ -296,13 +311,13 @@ def is_shared(session: Session, act: Actor, view: ExhibitView) -> bool:
     """Return False if the exhibit's description has a name or title that is withheld from the actor.
 
     Another company's offer is never shared: its file, file name and work can all identify the company.
-    A company that declined sees only what `is_hidden_by_decline` allows.
+    A company that is not signing sees only what `is_hidden_from` allows.
     """
     if act.is_staff:
         return True
     if view.offered_by not in {None, act.member_id}:
         return False
-    if view.offered_by is None and is_hidden_by_decline(
+    if view.offered_by is None and is_hidden_from(
         session,
         view.campaign_id,
         members.list_represented_ids(session, act),

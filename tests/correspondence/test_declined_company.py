@@ -12,7 +12,9 @@ from portal.drafting import service as drafting
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.search import list_letter_titles
 from portal.evidence import service as evidence
+from portal.letters import service as letters
 from portal.letters import supplements
+from portal.letters.register import readers
 from portal.sending.review import build_review
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.queries import get_roll
@@ -176,6 +178,27 @@ def test_company_that_declined_loses_recipient_only_exhibits_when_signing_ends(i
     scenario.sign(SILENT)
     db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     assert (can_see(issued, DECLINER, public), can_see(issued, DECLINER, confidential)) == (True, False)
+
+
+def test_recipient_only_exhibit_is_for_signatories_and_those_being_asked(issued):
+    scenario, exhibit = issued.scenario, add_exhibit(issued, hours=0, addressee_only=True)
+    scenario.withdraw(1, at=scenario.staff.at + timedelta(minutes=1))
+    assert [can_see(issued, member, exhibit) for member in (0, 1, SILENT)] == [True, False, False]
+    draft_follow_up(issued)
+    scenario.open("1")
+    assert can_see(issued, SILENT, exhibit)
+
+
+def test_company_that_declined_gets_a_delivered_letter_only_once_it_is_published(issued, monkeypatch):
+    monkeypatch.setattr(readers, "_is_delivered", lambda _session, _issue_id: True)
+    decline(issued)
+
+    def can_download(member):
+        return issued.run(letters.may_read_edition, issued.member(member), name="public")
+
+    assert (can_download(DECLINER), can_download(SILENT)) == (False, True)
+    issued.run(letters.publish_issue, confirmed=True)
+    assert can_download(DECLINER)
 
 
 @pytest.mark.integration

@@ -45,6 +45,24 @@ def download(visitor, path=None):
     return " ".join(extract_pdf_text(pdf).split()), pdf.replace(b" ", b"").count(b"/Subtype/Image")
 
 
+def test_signing_page_describes_a_confidential_exhibit_only_after_the_code(app, case):
+    case.send()
+    anonymous, jane = Visitor(app), Visitor(app).start_session()
+    texts = [visitor.open(visitor.link).page.text_content() for visitor in (anonymous, jane)]
+    assert [("teal" in text, "maroon" in text) for text in texts] == [(True, False), (True, True)]
+
+
+def test_works_page_says_when_the_signature_is_still_missing(app, case):
+    case.send()
+    jane, path = (
+        Visitor(app).press("Upload your works list").enter_code(),
+        f"/campaigns/{case.letter.campaign_id}/works",
+    )
+    assert "has not signed yet" in jane.upload().open(path).page.text_content()
+    jane.open(jane.link).press("Approve and sign", title="Counsel")
+    assert "has not signed yet" not in jane.open(path).page.text_content()
+
+
 @pytest.mark.parametrize("stage", ["comments", "signing"])
 def test_own_works_and_confidential_exhibits_need_the_code(app, case, stage):
     circulate(case)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns.declines import has_declined
 from portal.drafting import service as drafting
 from portal.letters.models import Issue
 from portal.letters.record.supporters import list_all_named
@@ -22,11 +23,20 @@ def configure_delivery_check(check: Callable[[Session, str], bool] | None) -> No
 
 
 def is_withheld_from(session: Session, issue_id: str, member_ids: Iterable[str]) -> bool:
-    """Return True if none of these members may have any edition of the letter yet."""
-    issue = session.get_one(Issue, issue_id)
-    if issue.published_at is not None or (_is_delivered is not None and _is_delivered(session, issue_id)):
+    """Return True if the company with these IDs may not have any edition of the letter yet.
+
+    One that has declined must wait for publication.
+    """
+    issue, ids = session.get_one(Issue, issue_id), tuple(member_ids)
+    if issue.published_at is not None:
         return False
-    return list_signatory_ids(session, issue).isdisjoint(member_ids)
+    if (
+        _is_delivered
+        and _is_delivered(session, issue_id)
+        and not has_declined(session, issue.campaign_id, ids)
+    ):
+        return False
+    return list_signatory_ids(session, issue).isdisjoint(ids)
 
 
 def list_signatory_ids(session: Session, issue: Issue) -> set[str]:

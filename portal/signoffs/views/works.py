@@ -11,6 +11,7 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.signoffs import tally
 from portal.signoffs.answers import participation
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.requests.stage import Stage
@@ -44,6 +45,15 @@ def open_stage(campaign_id: str) -> dict[str, str] | None:
         return {"round_id": round_id} if (round_id := open_round_id(campaign_id)) else None
     stage = db.read(participation.get_own_stage, act, letter_id=act.grant.letter_id)
     return {"letter_id": stage.letter_id} if stage.is_open(act.at) else None
+
+
+@bp.app_template_global("is_signature_missing")
+def _is_signature_missing(campaign_id: str) -> bool:
+    """Return True if the user's member can still answer a round of the campaign, and has not."""
+    act, round_id = current_actor(), open_round_id(campaign_id)
+    return round_id is not None and not db.fetch(
+        tally.get_member_signoff, round_id, act.member_id or "", act.at
+    )
 
 
 @bp.app_template_global()
