@@ -365,6 +365,11 @@ def find_entry_position(session: Session, kind: str, subject: str) -> int | None
     return max((row.position for row in _select_positions(session, kind, subject)), default=None)
 
 
+def find_entry_time(session: Session, kind: str, subject: str) -> datetime | None:
+    """Return the time of the latest entry of *kind* about *subject*, or None."""
+    return session.scalar(sa.select(sa.func.max(LogEntry.at)).filter_by(kind=kind, subject=subject))
+
+
 @db.prepared_query
 def _select_positions(kind: str, subject: str) -> sa.Executable:
     return sa.select(LogEntry.position).where(LogEntry.kind == kind, LogEntry.subject == subject)

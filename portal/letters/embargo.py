@@ -10,16 +10,19 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, require_permission
+from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.jobs import queue
 from portal.letters import service
 from portal.letters.models import Embargo, Issue, IssueState
-from portal.letters.preflight.publication import require_publication_confirmed
+from portal.letters.preflight.publication import list_narrowed_entries, require_publication_confirmed
 from portal.letters.press_text import PressText, save_press_text
+from portal.letters.record.supporters import list_all_named
+from portal.signoffs import emails
+from portal.signoffs.service import get_round_unchecked
 
 PUBLISH_JOB: Final = "letters.publish"
 """The job kind that publishes a letter when its embargo ends."""
@@ -66,10 +69,41 @@ def run_publish_job(act: Actor, payload: Mapping[str, Any]) -> None:
 
 
 def _publish_if_due(session: Session, act: Actor, *, issue_id: str) -> None:
-    db.lock_row(session, Issue, issue_id)
+    row = db.lock_row(session, Issue, issue_id)
     until = service.get_embargo_end(session, issue_id)
-    if until is not None and until <= act.at:
+    if until is None or until > act.at:
+        return
+    confirmed_at = log.find_entry_time(session, "letters:embargo:set", issue_id) or row.reserved_at
+    if entries := list_narrowed_entries(session, row, confirmed_at):
+        hold_publication(session, act, row, entries[0]["member"], is_elsewhere=True)
+    else:
         service.publish_issue(session, act, issue_id=issue_id, confirmed=True)  # Confirmed in set_embargo.
+
+
+def hold_publication(
+    session: Session, act: Actor, row: Issue, member_id: str, *, is_elsewhere: bool = False
+) -> None:
+    """Notify staff of a removed name, and cancel a publication that they scheduled without knowing of it.
+
+    With *is_elsewhere*, the company withheld its name or works on another letter. Internal to this package.
+    """
+    was_scheduled = service.get_embargo_end(session, row.id) is not None
+    cancel_embargo(session, system_actor(act.at), issue_id=row.id)
+    names = next(entry["names"] for entry in list_all_named(row.record) if entry["member"] == member_id)
+    emails.notify_staff(
+        session,
+        act,
+        template="letters/name_removed",
+        round_=get_round_unchecked(session, row.round_id),
+        roles=(Role.case_manager,),
+        about=new_id(),
+        context={
+            "who": dict(names),
+            "reference": row.reference,
+            "was_scheduled": was_scheduled,
+            "is_elsewhere": is_elsewhere,
+        },
+    )
 
 
 def _lock_unpublished_issue(session: Session, issue_id: str) -> Issue:

@@ -38,7 +38,7 @@ from portal.letters.models import (
     Issue,
     IssueState,
 )
-from portal.letters.preflight.publication import require_publication_confirmed
+from portal.letters.preflight.publication import list_narrowed_entries, require_publication_confirmed
 from portal.letters.register import case_names, emails, queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.public_text import check_public_text
@@ -72,8 +72,8 @@ def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: boo
 def publish_additions(session: Session, act: Actor, original: Issue) -> list[str]:
     """Publish the late signatures of a published letter, in order. Internal to this package.
 
-    Return their rounds' ids; nobody is emailed. A supplement that had a quorum or has an embargo or a removed
-    name is published separately, and holds back those after it.
+    Return their rounds' ids; nobody is emailed. A supplement that had a quorum or has an embargo or a name
+    that was withheld since is published separately, and holds back those after it.
     """
     round_ids: list[str] = []
     if original.state is not IssueState.published:
@@ -83,6 +83,7 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> list[str
             if (
                 get_embargo_end(session, row.id)
                 or queries.get_name_removals(queries.list_notices(session, row.id), "public")
+                or list_narrowed_entries(session, row, row.reserved_at)
                 or not signoffs.get_round_unchecked(session, row.round_id).collects_late_signatures
             ):
                 break
@@ -266,7 +267,7 @@ def get_edition(
     """Return a registered edition and its projection. Raise `NotFound` if the actor may not read it.
 
     Staff may read both editions. Signatories may read the public edition, and the addressee edition if the
-    association allows it. The rest of the roll may read the public edition once it is delivered or published.
+    association allows it. The rest of the roll may read the public edition once `is_withheld_from` allows it.
     """
     _require_reader(session, act, queries.get_issue_row(session, issue_id))
     edition_row = session.get(Edition, (issue_id, name))

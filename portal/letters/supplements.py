@@ -21,7 +21,7 @@ from portal.core.actor import Actor, require_permission, step_up_binding, system
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import Permission
 from portal.drafting import follow_ups
 from portal.drafting import service as drafting
 from portal.drafting.service import SupplementedLetter, load_revision
@@ -362,23 +362,7 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
     for member_id in named_ids:
         _append_notice(session, act, row, NoticeKind.unnaming, {}, [member_id])
     if row.state is IssueState.sealed:
-        _hold_publication(session, act, row, named_ids[0])
-
-
-def _hold_publication(session: Session, act: Actor, row: Issue, member_id: str) -> None:
-    """Notify staff of a removed name, and cancel a publication that they scheduled without knowing of it."""
-    was_scheduled = service.get_embargo_end(session, row.id) is not None
-    embargo.cancel_embargo(session, system_actor(act.at), issue_id=row.id)
-    names = next(entry["names"] for entry in list_all_named(row.record) if entry["member"] == member_id)
-    emails.notify_staff(
-        session,
-        act,
-        template="letters/name_removed",
-        round_=signoffs.get_round_unchecked(session, row.round_id),
-        roles=(Role.case_manager,),
-        about=member_id,
-        context={"who": dict(names), "reference": row.reference, "was_scheduled": was_scheduled},
-    )
+        embargo.hold_publication(session, act, row, named_ids[0])
 
 
 def _append_notice(

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
 from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
 from portal.audit.recovery import find_recovery_since
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage, join_messages, msg, multilingual_message
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import Publication
 from portal.drafting.composition.composer import PUBLICATION_CLAUSE_PREFIX
@@ -21,6 +22,8 @@ from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.supporters import list_all_named, replace_entries
 from portal.letters.register.queries import get_name_removals, list_notices
+from portal.members.member_merge import map_merged_ids
+from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.rounds.queries import get_round_row
 
@@ -111,13 +114,39 @@ def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | N
             "company has withdrawn its signature or removed its name, since the backup. %(other)s",
             other=conflict or "",
         )
-    if not get_name_removals(list_notices(session, issue_id), "public"):
-        return conflict
-    return msg(
-        "A signatory has removed its name from the public page, but publishing releases the sealed PDF, "
-        "which still has its name and any works listed. %(other)s",
-        other=conflict or "",
-    )
+    if get_name_removals(list_notices(session, issue_id), "public"):
+        return msg(
+            "A signatory has removed its name from the public page, but publishing releases the sealed PDF, "
+            "which still has its name and any works listed. %(other)s",
+            other=conflict or "",
+        )
+    if issue is not None and (entries := list_narrowed_entries(session, issue, issue.reserved_at)):
+        return msg(
+            "Since this letter was issued, %(companies)s withheld a name or works elsewhere in this case. "
+            "Publishing releases the name and any works listed. %(other)s",
+            companies=join_messages([multilingual_message(entry["names"]) for entry in entries]),
+            other=conflict or "",
+        )
+    return conflict
+
+
+def list_narrowed_entries(session: Session, issue: Issue, since: datetime) -> list[Mapping[str, Any]]:
+    """Return the publicly named entries of companies that withheld their name or works after *since*.
+
+    They may have done so on any letter of the case. The caller checks access.
+    """
+    entries = [entry for entry in list_all_named(issue.record) if entry["consent"] == "public"]
+    merged = map_merged_ids(session)
+    ids = {key: "" for entry in entries for key in (entry["member"], merged.get(entry["member"])) if key}
+    before = find_earlier_choices(session, issue.campaign_id, ids, until=since) if ids else {}
+    now = find_earlier_choices(session, issue.campaign_id, ids) if ids else {}
+    narrowed = {
+        key
+        for key, choices in now.items()
+        for name in ("naming", "listing")
+        if choices.get(name) not in {None, "public"} and before.get(key, {}).get(name) in {None, "public"}
+    }
+    return [entry for entry in entries if narrowed & {entry["member"], merged.get(entry["member"])}]
 
 
 def _find_choice_conflict(session: Session, issue_id: str) -> LazyMessage | None:

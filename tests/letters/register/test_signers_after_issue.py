@@ -78,6 +78,41 @@ def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
     assert entry.signoff.consents.naming == "addressee"
 
 
+def withhold_name_on_follow_up(issued, at):
+    scenario = issued.scenario
+    text = db.fetch(load_revision, scenario.round.revision_id).document
+    scenario.letter_id = db.run(
+        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
+    ).id
+    scenario.publish("Follow-up", lambda _code, text: text)
+    open_vote(scenario)
+    scenario.sign(0, at=at, consents=CONSENTS | {"naming": "addressee"})
+
+
+def test_name_withheld_on_another_letter_makes_publishing_need_a_confirmation(issued):
+    withhold_name_on_follow_up(issued, issued.scenario.staff.at + timedelta(minutes=1))
+    with pytest.raises(Conflict) as caught:
+        issued.run(letters.publish_issue)
+    assert "Company 0, Inc. withheld a name" in caught.value.sentence.render("en")
+    assert issued.run(letters.publish_issue, confirmed=True).published_at
+
+
+def test_embargo_publishes_a_name_withheld_on_another_letter_only_if_staff_confirmed_that(issued):
+    scenario, job = issued.scenario, {"issue_id": issued.issue.id}
+    now = scenario.staff.at
+    issued.run(embargo.set_embargo, until=now + timedelta(hours=1))
+    withhold_name_on_follow_up(issued, now + timedelta(minutes=1))
+    embargo.run_publish_job(system_actor(now + timedelta(hours=1)), job)
+    assert issued.run(letters.get_issue).published_at is None
+    ((_, context),) = list_mail("letters/name_removed")
+    assert "elsewhere in this case" in render_email("letters/name_removed", "en", context, get_mailer())[1]
+
+    staff = scenario.at(scenario.staff, now + timedelta(hours=2))
+    db.run(embargo.set_embargo, staff, **job, until=now + timedelta(hours=3), confirmed=True)
+    embargo.run_publish_job(system_actor(now + timedelta(hours=3)), job)
+    assert issued.run(letters.get_issue).published_at
+
+
 def test_name_removed_before_publication_waits_for_staff(issued):
     scenario = issued.scenario
     until = scenario.staff.at + timedelta(days=1)
