@@ -67,7 +67,8 @@ from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.register.public_text import find_withheld
-from portal.letters.register.queries import get_issue_row, preload_issues
+from portal.letters.register.queries import get_issue_row
+from portal.letters.register.summaries import list_issue_summaries
 
 __all__ = [
     "Assessment",
@@ -123,7 +124,31 @@ def get_correspondence(
     """
     require_permission(act, Permission.correspondence_read)
     require_participant(session, act, campaign_id)
-    issues = letters.list_campaign_issues(session, campaign_id)
+    return _build_view(session, act, campaign_id, letters.list_campaign_issues(session, campaign_id), today)
+
+
+def list_correspondence(
+    session: Session, act: Actor, campaign_ids: Sequence[str], today: date
+) -> list[CorrespondenceView]:
+    """Return `get_correspondence` for each campaign, loaded together. Only for staff.
+
+    The issues are those of `list_issue_summaries`.
+    """
+    require_permission(act, Permission.board_read)
+    issues = list_issue_summaries(session, campaign_ids)
+    for column in (Delivery.issue_id, Response.issue_id, DemandLink.issue_id):
+        db.list_related(session, column, *(issue.id for issue in issues))
+    for column in (Inquiry.campaign_id, MemberAccessSetting.campaign_id):
+        db.list_related(session, column, *campaign_ids)
+    return [
+        _build_view(session, act, id_, [issue for issue in issues if issue.campaign_id == id_], today)
+        for id_ in campaign_ids
+    ]
+
+
+def _build_view(
+    session: Session, act: Actor, campaign_id: str, issues: Sequence[IssueView], today: date | None
+) -> CorrespondenceView:
     access = get_reader_access(session, act, campaign_id) if issues else MemberAccess.standing
     sealed = [issue for issue in issues if issue.state in _SEALED_STATES]
     entries, demands = _load_letters(session, act, sealed, today, access)
@@ -134,15 +159,6 @@ def get_correspondence(
         get_member_access(session, campaign_id) if access else MemberAccess.standing,
         tuple(status for status in demands if any(mention.issue.is_in_force for mention in status.mentions)),
     )
-
-
-def preload_correspondence(session: Session, campaign_ids: Sequence[str]) -> None:
-    """Load together what `get_correspondence` will read for staff about each of these campaigns."""
-    issue_ids = preload_issues(session, campaign_ids)
-    for column in (Delivery.issue_id, Response.issue_id, DemandLink.issue_id):
-        db.list_related(session, column, *issue_ids)
-    for column in (Inquiry.campaign_id, MemberAccessSetting.campaign_id):
-        db.list_related(session, column, *campaign_ids)
 
 
 def _load_letters(

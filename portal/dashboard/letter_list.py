@@ -14,14 +14,14 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
-from portal.correspondence.service import preload_correspondence
+from portal.correspondence.service import list_correspondence
 from portal.dashboard import progress, todo
 from portal.dashboard.stages import LetterStage
 from portal.drafting import service as drafting
 from portal.drafting.follow_ups import list_active_letters, select_active_letters
 from portal.evidence.offers import select_any_pending_offer
+from portal.letters.dto import IssueView
 from portal.letters.register.queries import count_signatories, select_sealed_letter_ids
-from portal.letters.service import list_campaign_issues
 from portal.signoffs.sign_on.models import select_pending_count
 
 _FINAL_STAGES: Final = {LetterStage.issued, LetterStage.withdrawn, LetterStage.superseded}
@@ -59,17 +59,11 @@ def load_rows(
     """Return a row for each campaign, the most urgent first. Each runs its own queries, so pass one page.
 
     Without *with_rounds*, the campaigns that have only correspondence left are loaded together instead, and
-    their statuses have only ``campaign`` and ``issue``.
+    their statuses have only ``campaign`` and a summary of the ``issue`` (see `list_issue_summaries`).
     """
     ids = tuple(campaign_ids)
-    issued = {} if with_rounds else _load_issued(session, act, ids)
-    all_todos = []
-    for id_ in ids:
-        if id_ in issued:
-            all_todos.append(todo.get_correspondence_todos(session, act, issued[id_], today))
-        else:
-            status = progress.get_campaign_status(session, act, id_, with_asked=False)
-            all_todos.append(todo.get_campaign_todos(session, act, status, today))
+    issued = {} if with_rounds else _load_issued(session, act, ids, today)
+    all_todos = [issued.get(id_) or _load_todos(session, act, id_, today) for id_ in ids]
     return [
         LetterRow(
             todos.board,
@@ -78,6 +72,11 @@ def load_rows(
         )
         for todos in todo.sort_by_urgency(all_todos)
     ]
+
+
+def _load_todos(session: Session, act: Actor, campaign_id: str, today: date) -> todo.CampaignTodos:
+    status = progress.get_campaign_status(session, act, campaign_id, with_asked=False)
+    return todo.get_campaign_todos(session, act, status, today)
 
 
 @db.prepared_query
@@ -93,28 +92,28 @@ def _query_in_progress(campaign_ids: tuple[str, ...]) -> sa.Executable:
 
 
 def _load_issued(
-    session: Session, act: Actor, campaign_ids: tuple[str, ...]
-) -> dict[str, progress.CampaignStatus]:
-    """Return the status of the newest original letter of each campaign that is no longer in progress."""
+    session: Session, act: Actor, campaign_ids: tuple[str, ...], today: date
+) -> dict[str, todo.CampaignTodos]:
+    """Return the tasks of each campaign that is no longer in progress, with its newest original letter."""
     require_permission(act, Permission.board_read)
     in_progress = {row.campaign_id for row in _query_in_progress(session, campaign_ids)}
     letters = list_active_letters(session, *(id_ for id_ in campaign_ids if id_ not in in_progress))
     newest = {letter.campaign_id: letter.id for letter in letters if not letter.supplements}
-    preload_correspondence(session, list(newest))
     return {
-        id_: progress.CampaignStatus(
-            campaigns.get_campaign(session, act, id_),
-            letter=None,
-            round=None,
-            verdict=None,
-            issue=issue,
-            asked=0,
-            claims=0,
+        view.campaign_id: todo.get_correspondence_todos(
+            session, act, _to_status(session, act, entry.issue), view
         )
-        for id_, letter_id in newest.items()
-        for issue in list_campaign_issues(session, id_)
-        if issue.letter_id == letter_id
+        for view in list_correspondence(session, act, list(newest), today)
+        for entry in view.issues
+        if entry.issue.letter_id == newest[view.campaign_id]
     }
+
+
+def _to_status(session: Session, act: Actor, issue: IssueView) -> progress.CampaignStatus:
+    campaign = campaigns.get_campaign(session, act, issue.campaign_id)
+    return progress.CampaignStatus(
+        campaign, letter=None, round=None, verdict=None, issue=issue, asked=0, claims=0
+    )
 
 
 def _count_signatories(session: Session, status: progress.CampaignStatus) -> int | None:

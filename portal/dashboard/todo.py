@@ -14,7 +14,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, join_messages, msg, msg_plural, multilingual_message
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
-from portal.correspondence.dto import IssueCorrespondence
+from portal.correspondence.dto import CorrespondenceView, IssueCorrespondence
 from portal.correspondence.inquiries import select_any_inquiry
 from portal.dashboard.progress import CampaignStatus, get_letter_status
 from portal.dashboard.stages import LetterStage
@@ -87,10 +87,10 @@ def get_campaign_todos(
 
 
 def get_correspondence_todos(
-    session: Session, act: Actor, status: CampaignStatus, today: date
+    session: Session, act: Actor, status: CampaignStatus, overview: CorrespondenceView
 ) -> CampaignTodos:
     """Return the tasks of a campaign whose letters are all issued, and in which nothing awaits review."""
-    return _arrange_todos(act, status, None, _list_correspondence_todos(session, act, status, today))
+    return _arrange_todos(act, status, None, _list_correspondence_todos(session, status, overview))
 
 
 def _arrange_todos(
@@ -286,7 +286,10 @@ def _list_other_todos(
             Permission.round_change,
         )
     if pending.has_correspondence:
-        yield from _list_correspondence_todos(session, act, status, today)
+        overview = correspondence.get_correspondence(
+            session, act, campaign_id=status.campaign.id, today=today
+        )
+        yield from _list_correspondence_todos(session, status, overview)
         yield from _list_supplement_todos(session, act, status)
 
 
@@ -362,9 +365,8 @@ def _list_offline_answer_todos(
 
 
 def _list_correspondence_todos(
-    session: Session, act: Actor, status: CampaignStatus, today: date
+    session: Session, status: CampaignStatus, overview: CorrespondenceView
 ) -> Iterable[TodoItem]:
-    overview = correspondence.get_correspondence(session, act, campaign_id=status.campaign.id, today=today)
     endpoint, label = "correspondence.index", msg("View enquiries")
     open_count = sum(inquiry.state == "open" for inquiry in overview.inquiries)
     if open_count:

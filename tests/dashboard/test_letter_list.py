@@ -1,6 +1,7 @@
 """The staff's list of letters."""
 
 import re
+from dataclasses import replace
 from datetime import date
 
 import pytest
@@ -103,7 +104,7 @@ def test_twenty_issued_letters_take_as_many_statements_as_two(app_and_letter):
             rows = list_rows(staff)
         assert sum("signatories in all" in row and "Send to recipient" in row for row in rows) == numbers[-1]
         counts.append(queries.statements)
-    assert counts[0] == counts[1] <= 28
+    assert counts[0] == counts[1] <= 26
 
 
 @pytest.mark.integration
@@ -116,5 +117,5 @@ def test_issued_letter_has_the_same_tasks_when_loaded_with_others(app_and_letter
     assert (together.tasks, together.total, together.status.issue) == (
         alone.tasks,
         alone.total,
-        alone.status.issue,
+        replace(alone.status.issue, editions=alone.status.issue.editions[:1]),
     )

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
-from sqlalchemy.orm import Session, undefer
+from sqlalchemy.orm import Session, aliased, undefer
 
 from portal import db
 from portal.core.errors import Conflict, NotFound
@@ -42,22 +42,34 @@ _HIDDEN_TEXT: Final = {"en": "(Text not shown in this edition)", "ja": "（こ�
 _IS_LIVE: Final = Issue.state != IssueState.void
 _IS_SEALED: Final = Issue.sealed_at.is_not(None)
 _IS_PENDING: Final = Embargo.issue_id.in_(sa.select(Issue.id).where(Issue.state == IssueState.sealed))
+_OTHER_EDITION: Final = aliased(Edition)
+_IS_FULLEST: Final = sa.or_(
+    Edition.edition == "addressee",
+    ~sa.exists().where(_OTHER_EDITION.issue_id == Edition.issue_id, _OTHER_EDITION.edition == "addressee"),
+)
+"""Selects a letter's addressee edition, or a statement's only one."""
 
 
-def preload_issues(session: Session, campaign_ids: Sequence[str]) -> list[str]:
-    """Load together what the campaigns' issue views and addenda will read, and return the issues' ids."""
-    rows = list_live_issues(session, *campaign_ids)
+def preload_issues(session: Session, campaign_ids: Sequence[str]) -> list[tuple[Issue, Edition]]:
+    """Load together what `count_signatories` will read about the campaigns' sealed issues.
+
+    Return them, oldest first, each with its fullest edition.
+    """
+    rows = [row for row in list_live_issues(session, *campaign_ids) if row.sealed_at]
     ids = [row.id for row in rows]
-    for column in (Edition.issue_id, ArchivalCopy.issue_id, Notice.issue_id):
-        db.list_related(session, column, *ids)
+    editions = {
+        row.issue_id: row for row in db.list_related(session, Edition.issue_id, *ids, where=_IS_FULLEST)
+    }
+    db.list_related(session, Notice.issue_id, *ids)
     list_pending_embargoes(session, *ids)
     tally.load_withdrawals(session, *(row.round_id for row in rows))
-    db.list_related(session, Issue.letter_id, *(row.letter_id for row in rows), where=_IS_SEALED)
+    supplement_ids = (row.letter_id for row in rows if "supplements" in editions[row.id].projection)
+    db.list_related(session, Issue.letter_id, *supplement_ids, where=_IS_SEALED)
     for row in rows:
         db.prime_query(session, get_issue_by_reference, row.reference, result=row)
     if ids and map_merged_ids(session):  # Only `_deduct_duplicates` needs every full record.
         session.scalars(sa.select(Issue).where(Issue.id.in_(ids)).options(undefer(Issue.record))).all()
-    return ids
+    return [(row, editions[row.id]) for row in rows]
 
 
 def list_live_issues(session: Session, *campaign_ids: str) -> list[Issue]:
@@ -74,7 +86,7 @@ def list_pending_embargoes(session: Session, *issue_ids: str) -> list[Embargo]:
 def count_signatories(session: Session, issue_id: str) -> int:
     """Return a sealed letter's current number of members and supporters, with those of its supplements."""
     row = session.get_one(Issue, issue_id)
-    counts = _build_addenda(session, row, "addressee", with_names=False)
+    counts = _build_addenda(session, row, "addressee", counts_only=True)
     addenda = _deduct_duplicates(session, row, counts, set(Consent))
     return addenda.total + addenda.supporter_total
 
@@ -89,8 +101,10 @@ def build_addenda(session: Session, row: Issue, edition: str, *, internal: bool 
     return _deduct_duplicates(session, row, _build_addenda(session, row, edition), visible)
 
 
-def _build_addenda(session: Session, row: Issue, edition: str, *, with_names: bool = True) -> LetterAddenda:
-    editions = {entry.edition: entry for entry in db.list_related(session, Edition.issue_id, row.id)}
+def _build_addenda(session: Session, row: Issue, edition: str, *, counts_only: bool = False) -> LetterAddenda:
+    """With *counts_only*, read the fullest edition and leave out the names."""
+    rows = db.list_related(session, Edition.issue_id, row.id, where=_IS_FULLEST if counts_only else None)
+    editions = {entry.edition: entry for entry in rows}
     edition_row = editions.get(edition) or editions["public"]
     projection = edition_row.projection
     withdrawn = {
@@ -103,7 +117,7 @@ def _build_addenda(session: Session, row: Issue, edition: str, *, with_names: bo
         else None
     )
     statuses = _iter_signatory_statuses(row, projection, withdrawn, get_name_removals(notices, edition))
-    names = tuple(statuses) if with_names else ()
+    names = () if counts_only else tuple(statuses)
     named_members = len(projection["signatories"]["named"])
     withdrawn_supporters = (
         sum(entry["member"] in withdrawn for entry in list_supporters(row.record)) if withdrawn else 0
@@ -132,7 +146,7 @@ def _build_addenda(session: Session, row: Issue, edition: str, *, with_names: bo
             for notice in notices
         ),
         supplements=tuple(
-            _build_related_letter(session, supplement, edition)
+            _build_related_letter(session, supplement, edition, counts_only=counts_only)
             for supplement in list_sealed_supplements(session, row)
         ),
         first=RelatedLetter(original.reference, original.state in IN_FORCE_STATES) if original else None,
@@ -259,12 +273,12 @@ def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> 
     }
 
 
-def _build_related_letter(session: Session, row: Issue, edition: str) -> RelatedLetter:
+def _build_related_letter(session: Session, row: Issue, edition: str, *, counts_only: bool) -> RelatedLetter:
     is_visible = edition != "public" or row.published_at is not None
     return RelatedLetter(
         row.reference,
         row.state in IN_FORCE_STATES,
-        build_addenda(session, row, edition) if is_visible else None,
+        _build_addenda(session, row, edition, counts_only=counts_only) if is_visible else None,
     )
 
 
