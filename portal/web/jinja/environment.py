@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import threading
 from collections.abc import MutableMapping
 from functools import lru_cache
@@ -18,6 +19,7 @@ from portal.core.i18n.numbers import format_parameter
 from portal.web.context import current_language
 
 _FIXED_URLS: Final = "rensho-fixed-urls"
+_ID: Final = re.compile("[0-9a-f]{32}")
 
 
 class _PageTemplate(Template):
@@ -84,6 +86,18 @@ def get_fixed_url(endpoint: str, /, **values: str) -> str:
     return url
 
 
+def _build_id_url(endpoint: str, ids: dict[str, str]) -> str:
+    """Build a link that a list repeats with other *ids*, routing once per request. Ids need no quoting."""
+    patterns: dict[tuple[str, ...], str] = request.environ.setdefault("rensho.url_patterns", {})
+    if (key := (endpoint, *ids)) not in patterns:
+        placeholders: dict[str, Any] = {name: f"~{name}~" for name in ids}
+        patterns[key] = url_for(endpoint, **placeholders)
+    url = patterns[key]
+    for name, value in ids.items():
+        url = url.replace(f"~{name}~", value)
+    return url
+
+
 def init(app: Flask) -> None:
     """Install the faster ``_()`` and ``url_for()``. Call after Flask-Babel, whose ``_()`` this replaces."""
 
@@ -92,9 +106,12 @@ def init(app: Flask) -> None:
         return url_for(endpoint, **values)
 
     def build_url(endpoint: str, /, **values: Any) -> str:
-        if values or endpoint.startswith("."):
+        given = {name: value for name, value in values.items() if value is not None}
+        if endpoint.startswith(".") or not all(
+            isinstance(v, str) and _ID.fullmatch(v) for v in given.values()
+        ):
             return app.url_for(endpoint, **values)
-        return build_once(endpoint, request.script_root)
+        return _build_id_url(endpoint, given) if given else build_once(endpoint, request.script_root)
 
     app.extensions[_FIXED_URLS] = build_once
     app.jinja_env.globals.update(
