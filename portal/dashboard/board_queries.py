@@ -76,7 +76,7 @@ def query_names(campaign_id: str) -> sa.Executable:
 
 @db.prepared_query
 def query_order(campaign_id: str, letter_id: str, round_id: str, since: datetime) -> sa.Executable:
-    """Select only what is needed to order the table of companies, in order of invitation.
+    """Select what orders the table of companies, apart from the answers, in order of invitation.
 
     ``is_suspect`` marks a member whose link is locked, or one of whose addresses any email has failed to
     reach after *since*. This is cheaper than checking whether its latest email failed.
@@ -94,7 +94,5 @@ def query_order(campaign_id: str, letter_id: str, round_id: str, since: datetime
         invited.c.state,
         is_suspect.label("is_suspect"),
         vote_groups.is_on_roll(round_id, invited.c.member_id).label("on_roll"),
-        *vote_groups.select_answer_columns(round_id),
     ).join_from(invited, member, member.c.id == invited.c.member_id)
-    query = vote_groups.join_answers(query, round_id, invited.c.member_id)
     return query.order_by(invited.c.invited_at, invited.c.member_id)

@@ -31,7 +31,6 @@ from portal.sending.drafts import list_planned_signers
 from portal.sending.matching import get_name_keys
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.requests import overview
 from portal.signoffs.requests.signer_fields import list_status_details
@@ -167,22 +166,29 @@ def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tu
     """Return the members' ids by answer and then by name, and those that may have a delivery problem."""
     letter_id, round_id = status.letter.id if status.letter else "", status.round.id if status.round else ""
     omitted = _get_omitted_ids(session, status)
-    all_rows = board_queries.query_order(
+    rows = board_queries.query_order(
         session, status.campaign.id, letter_id, round_id, status.campaign.created_at
     )
-    rows = [row for row in all_rows if row.id not in omitted]
+    is_consulting = status.circulation and not status.round
+    names, asked_ids, suspects = [], set(), set()
+    for id_, names_json, reading, state, is_suspect, on_roll in rows:  # Unpacking is faster than attributes.
+        if id_ not in omitted:
+            names.append((id_, names_json, reading))
+            if on_roll or (is_consulting and state in {"invited", "joined"}):
+                asked_ids.add(id_)
+            if is_suspect:
+                suspects.add(id_)
     if status.round:
-        reader = tally.get_answer_reader(session, round_id, status.round.counted_at(act.at))
-        asked_ids = {row.id for row in rows if row.on_roll}
+        at = status.round.counted_at(act.at)
         answered_ids = {
-            row.id for row in rows if reader.get_vote(row) or reader.get_vote(row, AnswerValidity.waits)
+            *tally.current_signoffs(session, round_id, at),
+            *tally.get_pending_approvals(session, round_id, at),
         }
     else:
-        asked_ids = {row.id for row in rows if status.circulation and row.state in {"invited", "joined"}}
         answered_ids = {row.member_id for row in query_contributions(session, letter_id)}
-    ids = sort_ids_by_name(((row.id, row.names_json, row.reading) for row in rows), act.language)
+    ids = sort_ids_by_name(names, act.language)
     ids.sort(key=lambda id_: rank_by_attention(is_asked=id_ in asked_ids, has_answered=id_ in answered_ids))
-    return ids, {row.id for row in rows if row.is_suspect}
+    return ids, suspects
 
 
 def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:

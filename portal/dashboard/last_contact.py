@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
@@ -47,6 +47,7 @@ PROGRESS_LABELS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
 UNDELIVERED_STATES: Final = frozenset({"bounced", "failed"})
 """The states of an email that was not delivered."""
 _REQUEST_TEMPLATES: Final = tuple(name for name, email in EMAILS.items() if email.is_request)
+_COMMENTED, _REMINDED, _REQUESTED = msg("Commented"), msg("Reminder email"), msg("Request email")
 
 
 @dataclass(frozen=True)
@@ -150,13 +151,9 @@ def _find_last_event(
     """Return the time, label and code of the latest event. Of simultaneous ones, the first is used."""
     events = [
         (line.last, PROGRESS_LABELS[line.did][0], line.did.value),
-        (commented_at, msg("Commented"), "commented"),
-        *((reminder.at, msg("Reminder email"), "signoffs/reminder") for reminder in reminders),
-        *(
-            (signer.emailed_at, msg("Request email"), "signoffs/request")
-            for signer in signers
-            if signer.has_link
-        ),
+        (commented_at, _COMMENTED, "commented"),
+        *((reminder.at, _REMINDED, "signoffs/reminder") for reminder in reminders),
+        *((signer.emailed_at, _REQUESTED, "signoffs/request") for signer in signers if signer.has_link),
         *((mail.at, _describe_email(mail.template), mail.template) for mail in mails),
     ]
     return max(events, key=lambda event: event[0].timestamp() if event[0] else 0)
@@ -183,7 +180,7 @@ def _get_signers(
     requests = query_signers(session, board.letter.id, member_ids) if board.letter else ()
     signers = {
         row.member_id: [
-            replace(_to_signer(row), has_link=True, is_locked=row.is_locked, details=list_status_details(row))
+            _to_signer(row, has_link=True, is_locked=row.is_locked, details=list_status_details(row))
         ]
         for row in requests
     }
@@ -192,7 +189,7 @@ def _get_signers(
         for member_id, people in seats.items()
         if member_id not in signers
     }
-    messages = _get_latest_messages(session, board, seats, _REQUEST_TEMPLATES)
+    messages = _get_latest_messages(session, board, seats, _REQUEST_TEMPLATES) if users else {}
     for member_id, people in users.items():
         for seat in people:
             state = get_email_state(mail.id, mail.state) if (mail := messages.get(seat.id)) else None
@@ -206,6 +203,8 @@ def _get_signers(
     }
 
 
-def _to_signer(row: Any) -> Signer:
+def _to_signer(row: Any, **fields: Any) -> Signer:
     """Convert a row with a person's name and address, and the columns of their latest email, if any."""
-    return Signer(row.name, row.email, row.id and get_email_state(row.id, row.state), row.created_at)
+    return Signer(
+        row.name, row.email, row.id and get_email_state(row.id, row.state), row.created_at, **fields
+    )
