@@ -204,8 +204,9 @@ def format_time_element(
     weekday: bool = False,
     wanted: str | None = None,
     zone: str | None = None,
+    names_zone: bool = True,
 ) -> Markup:
-    """Format a date or time as a ``<time>`` element. A time includes the name of its zone.
+    """Format a date or time as a ``<time>`` element. With *names_zone*, a time ends with its zone.
 
     *instant* is an aware datetime, a date or an ISO 8601 string. *wanted* overrides the language, and *zone*
     (an IANA name) the user's time zone.
@@ -220,14 +221,15 @@ def format_time_element(
     if not isinstance(instant, datetime):
         text = format_day(instant, date_style, weekday=weekday)
         return Markup('<time datetime="{}">{}</time>').format(instant.isoformat(), text)
-    return _render_time_element(instant.astimezone(UTC), date_style, weekday=weekday)
+    return _render_time_element(instant.astimezone(UTC), date_style, weekday=weekday, names_zone=names_zone)
 
 
 @lru_cache(maxsize=4_096)
-def _render_time_element(instant: datetime, style: DateStyle, *, weekday: bool) -> Markup:
+def _render_time_element(instant: datetime, style: DateStyle, *, weekday: bool, names_zone: bool) -> Markup:
     text, zone_name = format_instant(instant, style, weekday=weekday)
-    return Markup('<time datetime="{}">{} <span class="zone">{}</span></time>').format(
-        instant.isoformat(timespec="seconds").replace("+00:00", "Z"), text, zone_name
+    content = Markup('{} <span class="zone">{}</span>').format(text, zone_name) if names_zone else text
+    return Markup('<time datetime="{}">{}</time>').format(
+        instant.isoformat(timespec="seconds").replace("+00:00", "Z"), content
     )
 
 

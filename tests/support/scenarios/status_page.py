@@ -41,7 +41,7 @@ class Status:
     def press(self, company):
         """Press the button in the row of *company*, which sends it a new link."""
         (button,) = self.rows[company].xpath(".//button")
-        form = self.page.get_element_by_id(button.get("form"))
+        (form,) = button.xpath("ancestor::form")
         form.action = button.get("formaction")
         return self.submit(form)
 

@@ -108,6 +108,9 @@ def test_time_element_has_machine_value_and_localized_text(use_language):
     assert str(filters.format_time_element(at)) == (
         '<time datetime="2026-11-26T09:30:00Z">2026年11月26日 18:30 <span class="zone">JST</span></time>'
     )
+    assert str(filters.format_time_element(at, names_zone=False)) == (
+        '<time datetime="2026-11-26T09:30:00Z">2026年11月26日 18:30</time>'
+    )
     assert str(filters.format_deadline_element(at)) == (
         '<time datetime="2026-11-26T09:30:00Z">2026年11月26日（木）18:30 <span class="zone">JST</span></time>'
     )
