@@ -18,6 +18,7 @@ from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.preconditions import lock_roll_entry
 from portal.signoffs.requests.former_signers import require_not_replaced_in_round
+from portal.signoffs.requests.models import SignatureRequest
 
 
 def iter_own_entries(session: Session, act: Actor, round_id: str) -> Iterator[RollEntry]:
@@ -67,7 +68,8 @@ def choose_ballot_entry(
 ) -> tuple[RollEntry, tuple[SignoffView, ...]]:
     """Return the entry whose answer the member's pages show, and the sign-offs of its other entries.
 
-    An approval is preferred, so that the company can see and withdraw it. Raises `NotFound` without an entry.
+    An approval is preferred, so that the company can see and withdraw it. Of two, a personal link shows the
+    one that its signer was asked for. Raises `NotFound` without an entry.
     """
     entries = iter_own_entries(session, act, view.id)
     if (first := next(entries, None)) is None:
@@ -76,12 +78,14 @@ def choose_ballot_entry(
     others = [] if view.accepts_answers(act.at) else list(entries)
     if not others:
         return first, ()
+    request = db.get_row(session, SignatureRequest, act.grant.request_id) if act.grant else None
+    asked_id = request.member_id if request else None
     *other_pairs, (best_entry, _) = sorted(
         (
             (entry, tally.list_signoff_history(session, view.id, entry.member_id))
             for entry in (*others, first)
         ),
-        key=lambda pair: _rank(pair[1]),
+        key=lambda pair: (_rank(pair[1]), pair[0].member_id == asked_id),
     )
     return best_entry, tuple(signoff for _, history in other_pairs for signoff in history)
 

@@ -20,6 +20,7 @@ from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
+from portal.members.member_merge import list_represented_ids
 from portal.signoffs import emails, tally
 from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity, list_amendments_since
 from portal.signoffs.corrections.models import Objection
@@ -54,9 +55,10 @@ def get_amended_answer_status(
 ) -> AmendedAnswerStatus | None:
     """Return the status of a member's answer, or None if it has none or nothing was corrected since.
 
-    Raises `NotFound` unless the actor is staff or belongs to that member.
+    Raises `NotFound` unless the actor is staff or belongs to that member, or to one that it was merged into.
     """
-    require_permission(act, Permission.round_read, member_id=member_id)
+    is_own = member_id in list_represented_ids(session, act)
+    require_permission(act, Permission.round_read, member_id=act.member_id if is_own else member_id)
     answer = tally.get_latest_answers_for(session, round_id, [member_id]).get(member_id)
     if answer is None:
         return None

@@ -14,6 +14,7 @@ from portal.drafting import service as drafting
 from portal.letters import supplements
 from portal.members.invitations.signers import Invitee
 from portal.sending import service as sending
+from portal.signoffs.corrections.objections import get_amended_answer_status
 from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
@@ -209,15 +210,34 @@ def withdraw(client, issued):
 
 @pytest.mark.both_databases
 def test_link_of_a_merged_record_works_until_the_companys_signer_changes(issued):
-    staff, member_ids = issued.scenario.staff, issued.scenario.member_ids
-    ids = {"twin_id": member_ids[0], "kept_id": member_ids[2]}
-    shown = db.read(member_merge.preview_member_merge, staff, **ids).digest
-    db.run(member_merge.merge_members, staff, shown=shown, **ids)
+    merge(issued.scenario, 0, 2)
     assert find_round(issued.token) == find_round(issued.silent_token) == issued.issue.round_id
     withdraw(client_with(issued.app, start_code_session(issued.token)), issued)
 
     assert find_round(change_signer(issued, member=0)) == issued.issue.round_id
     assert not any(map(find_round, (issued.token, issued.silent_token)))
+
+
+def merge(scenario, twin, kept):
+    ids = {"twin_id": scenario.member_ids[twin], "kept_id": scenario.member_ids[kept]}
+    shown = db.read(member_merge.preview_member_merge, scenario.staff, **ids).digest
+    db.run(member_merge.merge_members, scenario.staff, shown=shown, **ids)
+
+
+def test_link_shows_its_own_signature_after_two_signatories_merge(issued):
+    merge(issued.scenario, 0, 1)
+    client = client_with(issued.app, start_code_session(issued.token))
+    page = client.get(f"/rounds/{issued.issue.round_id}/sign").text
+    assert page.partition("name in the letter")[2].partition("Company ")[2].startswith("0, Inc.")
+
+
+def test_merged_company_can_read_the_status_of_its_corrected_answer(issued):
+    scenario = issued.scenario
+    merge(scenario, 0, 2)
+    target = {"round_id": issued.issue.round_id, "member_id": scenario.member_ids[0]}
+    assert db.read(get_amended_answer_status, scenario.signatories[scenario.member_ids[2]], **target) is None
+    with pytest.raises(NotFound):
+        db.read(get_amended_answer_status, scenario.signatories[scenario.member_ids[1]], **target)
 
 
 @pytest.mark.integration
