@@ -69,7 +69,6 @@ from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.register.public_text import find_withheld
 from portal.letters.register.queries import get_issue_row
-from portal.letters.register.summaries import list_issue_summaries
 
 __all__ = [
     "Assessment",
@@ -136,7 +135,7 @@ def list_correspondence(
     The issues are those of `list_issue_summaries`.
     """
     require_permission(act, Permission.board_read)
-    issues = list_issue_summaries(session, campaign_ids)
+    issues = letters.list_issue_summaries(session, campaign_ids)
     for column in (Delivery.issue_id, Response.issue_id, DemandLink.issue_id):
         db.list_related(session, column, *(issue.id for issue in issues))
     for column in (Inquiry.campaign_id, MemberAccessSetting.campaign_id):

@@ -45,7 +45,9 @@ def get_status_page(session: Session, act: Actor, status: CampaignStatus, today:
     return StatusPage(status, todos, _list_invitation_tasks(session, act, status), None, is_outdated=False)
 
 
-def get_round_status_page(session: Session, act: Actor, round_id: str, today: date) -> StatusPage:
+def get_round_status_page(
+    session: Session, act: Actor, round_id: str, today: date, *, with_details: bool = True
+) -> StatusPage:
     """Return the page of a letter in one of its rounds. Raises `NotFound`."""
     round_ = signoffs.get_round(session, act, round_id=round_id)
     campaign = campaigns.get_campaign(session, act, round_.campaign_id)
@@ -56,7 +58,7 @@ def get_round_status_page(session: Session, act: Actor, round_id: str, today: da
         status,
         todo.get_campaign_todos(session, act, status, today),
         _list_invitation_tasks(session, act, status),
-        get_round_overview(session, act, round_),
+        get_round_overview(session, act, round_, with_details=with_details),
         is_outdated=latest.id != round_id or status.circulation is not None,
     )
 

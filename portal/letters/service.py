@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from itertools import takewhile
@@ -472,10 +472,19 @@ def _build_copy_view(copy: ArchivalCopy, original: Edition) -> CopyView:
     return CopyView(copy.number, copy.file_digest, copy.size, copy.stamped_at, copy.revocation, original.size)
 
 
-def build_issue_view(session: Session, row: Issue) -> IssueView:
-    """Convert an `Issue` row to an `IssueView`."""
-    editions = db.list_related(session, Edition.issue_id, row.id)
-    copies = get_latest_copies(session, row.id) if editions else {}
+def list_issue_summaries(session: Session, campaign_ids: Sequence[str]) -> list[IssueView]:
+    """Return the campaigns' sealed issues, oldest first, in a fixed number of statements. No access check.
+
+    Each has only its first edition, without archival copies, because editions are slow to decode.
+    """
+    rows = queries.preload_issues(session, campaign_ids)
+    return [build_issue_view(session, row, only=edition) for row, edition in rows]
+
+
+def build_issue_view(session: Session, row: Issue, *, only: Edition | None = None) -> IssueView:
+    """Convert an `Issue` row to an `IssueView`. With *only*, it has just that edition and no copies."""
+    editions = [only] if only else db.list_related(session, Edition.issue_id, row.id)
+    copies = get_latest_copies(session, row.id) if editions and not only else {}
     return IssueView(
         id=row.id,
         letter_id=row.letter_id,

@@ -78,9 +78,9 @@ def render_round_status(
     act: Actor, round_id: str, problems: tuple[FieldError, ...], action: OfficerAction | None
 ) -> str:
     """Render Status for a round. *problems* and *action* hold the errors and forms of a failed POST."""
-    return _render(
-        act, db.read(get_round_status_page, act, round_id, get_association_date()), problems, action
-    )
+    today, with_details = get_association_date(), "details" in request.args
+    page = db.read(get_round_status_page, act, round_id, today, with_details=with_details)
+    return _render(act, page, problems, action)
 
 
 def _render(

@@ -50,20 +50,26 @@ class RoundOverview:
     """If it can close, the end of the period in which companies check their answers after a recovery."""
 
 
-def get_round_overview(session: Session, act: Actor, view: RoundView) -> RoundOverview:
-    """Return the overview, in a number of statements that does not depend on the size of the roll."""
+def get_round_overview(
+    session: Session, act: Actor, view: RoundView, *, with_details: bool = True
+) -> RoundOverview:
+    """Return the overview, in a number of statements that does not depend on the size of the roll.
+
+    Without *with_details*, ``closes_automatically`` and ``next_reminder`` are not computed.
+    """
     require_permission(act, Permission.board_read)
     at, is_open = view.counted_at(act.at), view.accepts_answers(act.at)
     answers = tally.current_signoffs(session, view.id, at)
     can_close = is_open and progress.is_quorum_certain(session, view.id, at)
     submissions = works.get_latest_submissions(session, view.campaign_id) if can_close else {}
     until = tally.get_objection_deadline(session, view, act.at)
+    has_details = is_open and with_details
     return RoundOverview(
         is_open=is_open,
         can_close=can_close,
         checking_until=progress.find_checking_deadline(session, view, act.at) if can_close else None,
         awaits_objections_only=until is not None and progress.is_quorum_certain(session, view.id, until),
-        closes_automatically=is_open and progress.is_sent_for_signature(session, view.id),
+        closes_automatically=has_details and progress.is_sent_for_signature(session, view.id),
         unsigned_lists=len(find_unsigned_lists(session, view, answers.values(), submissions)),
         reservations=tuple(answer for answer in answers.values() if answer.reservation),
         approvals=review_approvals(session, act, view=view),
@@ -71,7 +77,9 @@ def get_round_overview(session: Session, act: Actor, view: RoundView) -> RoundOv
         unconsented=list_unconsented_mentions(session, view, at),
         mailing=get_sending_progress(session, view.id),
         reminders=service.get_reminder_history(session, view.id),
-        next_reminder=reminders.get_next_reminder_time(session, act, round_id=view.id) if is_open else None,
+        next_reminder=reminders.get_next_reminder_time(session, act, round_id=view.id)
+        if has_details
+        else None,
         is_out_of_reach=view.is_paused and not tally.evaluate_prospects(session, view.id, at)[1].reached,
         unwilling_issuers=tuple(
             issuer["names"]
