@@ -94,7 +94,7 @@ def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_
             note="A comma.",
         )
     letter_ids = [db.read(get_current_letter, issued.member(n), scenario.campaign_id).id for n in (0, 3)]
-    assert letter_ids == [issued.letter.letter_id, letter_id]
+    assert letter_ids == [issued.letter.letter_id] * 2  # Nobody has been asked to sign the supplement yet.
     with db.transaction() as session:
         insert(session, "member_merged", member_id=scenario.member_ids[0], into_id=scenario.member_ids[5])
     scenario.staff = scenario.at(scenario.staff, AT.replace(year=2040))  # the demands were due long ago
