@@ -199,7 +199,13 @@ def _get_continuing_signers(
             refused = {*answers, *tally.list_members_with_withdrawals(session, issue.round_id)} - signed
             continuing |= {line.member_id for line in get_roll(session, issue.round_id)}
             continuing -= refused
-    participants = {line.member_id for line in build_roll(session, letter, include_invited=True)}
+    # A record that signed continues, even if it was merged with one that declined later.
+    survivors = [
+        key for key in set(merged.values()) if campaigns.has_joined(session, letter.campaign_id, key)
+    ]
+    participants = {
+        line.member_id for line in build_roll(session, letter, include_invited=True, also=survivors)
+    }
     latest = requests.get_latest_signers(session, act, campaign_id=letter.campaign_id)
     return {
         merged.get(key, key): latest[key]
