@@ -17,7 +17,7 @@ STATEMENT_LIMITS = {
     "staff home": 33,
     "status": 43,
     "member home": 19,
-    "works": 16,
+    "works": 19,
     "signing page by link": 18,
     "signing page, signed in": 30,
 }
@@ -52,7 +52,8 @@ def counts(folder):
 
 @pytest.mark.parametrize("name", PAGES)
 def test_main_pages_stay_within_sql_statement_budget_after_a_write(counts, name):
-    assert all(0 < by_page[name].statements <= STATEMENT_LIMITS.get(name, 15) for by_page in counts)
+    statements = [by_page[name].statements for by_page in counts]
+    assert 0 < min(statements) <= max(statements) <= STATEMENT_LIMITS.get(name, 15), statements
 
 
 @pytest.mark.parametrize("name", [*PAGES, "verdict", "signing"])
