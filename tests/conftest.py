@@ -139,8 +139,12 @@ def default_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
 @pytest.fixture(autouse=True, scope="module")
 def reset_application_hooks() -> Iterator[None]:
-    """Remove the hooks that an application installed, so that they do not affect the next module."""
+    """Remove the mailer and hooks that an application installed, so that they do not affect the next module.
+
+    Its mailer would sign the next database's log with the application's key when it sends a receipt.
+    """
     yield
+    mailer.configure_mailer(None)
     configure_preflight(None)
     configure_mandate_query(None)
     configure_link_holders(None)
