@@ -33,10 +33,9 @@ class StatusPage:
 
     @property
     def title(self) -> Mapping[str, str]:
-        """The name under which the letter is listed. A campaign's later letters go by their subject."""
+        """The campaign's title for its first letter. Later letters and supplements go by their subject."""
         letter = self.status.letter
-        is_later = letter is not None and letter.number > 1 and not letter.supplements
-        return letter.title if letter and is_later else self.status.campaign.title
+        return letter.title if letter and letter.number > 1 else self.status.campaign.title
 
 
 def get_status_page(session: Session, act: Actor, status: CampaignStatus, today: date) -> StatusPage:
