@@ -61,7 +61,7 @@ def test_follow_up_knows_removed_name_and_choices_made_on_letter_and_supplement(
     assert last[1]["listing"] == "withheld"
 
 
-def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
+def sign_follow_up(issued, naming, at=None):
     scenario = issued.scenario
     text = db.fetch(load_revision, scenario.round.revision_id).document
     scenario.letter_id = db.run(
@@ -69,7 +69,12 @@ def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
     ).id
     scenario.publish("Follow-up", lambda _code, text: text)
     open_vote(scenario)
-    scenario.sign(0, consents=CONSENTS | {"naming": "public"})
+    scenario.sign(0, at=at, consents=CONSENTS | {"naming": naming})
+
+
+def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
+    scenario = issued.scenario
+    sign_follow_up(issued, "public")
     later = scenario.at(
         scenario.signatories[scenario.member_ids[0]], scenario.staff.at + timedelta(minutes=1)
     )
@@ -78,19 +83,8 @@ def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
     assert entry.signoff.consents.naming == "addressee"
 
 
-def withhold_name_on_follow_up(issued, at):
-    scenario = issued.scenario
-    text = db.fetch(load_revision, scenario.round.revision_id).document
-    scenario.letter_id = db.run(
-        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
-    ).id
-    scenario.publish("Follow-up", lambda _code, text: text)
-    open_vote(scenario)
-    scenario.sign(0, at=at, consents=CONSENTS | {"naming": "addressee"})
-
-
 def test_name_withheld_on_another_letter_makes_publishing_need_a_confirmation(issued):
-    withhold_name_on_follow_up(issued, issued.scenario.staff.at + timedelta(minutes=1))
+    sign_follow_up(issued, "addressee", issued.scenario.staff.at + timedelta(minutes=1))
     with pytest.raises(Conflict) as caught:
         issued.run(letters.publish_issue)
     assert "Company 0, Inc. withheld a name" in caught.value.sentence.render("en")
@@ -101,7 +95,7 @@ def test_embargo_publishes_a_name_withheld_on_another_letter_only_if_staff_confi
     scenario, job = issued.scenario, {"issue_id": issued.issue.id}
     now = scenario.staff.at
     issued.run(embargo.set_embargo, until=now + timedelta(hours=1))
-    withhold_name_on_follow_up(issued, now + timedelta(minutes=1))
+    sign_follow_up(issued, "addressee", now + timedelta(minutes=1))
     embargo.run_publish_job(system_actor(now + timedelta(hours=1)), job)
     assert issued.run(letters.get_issue).published_at is None
     ((_, context),) = list_mail("letters/name_removed")
