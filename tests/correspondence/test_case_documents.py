@@ -15,6 +15,7 @@ from portal.correspondence.demand_status import Assessment
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
+from portal.dashboard.status_page import get_round_status_page
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.text.blocks import build_sections
 from portal.drafting.text.document import Block, BlockKind, Document
@@ -137,6 +138,36 @@ def test_follow_up_keeps_deadlines_and_later_documents_span_both_letters(issued)
     text = render(follow_up(issued, LATE + timedelta(days=30), LATE, issue_id=second.id))
     assert text.count("We write further") == text.count("Thank you") == 1
     assert "as of 1 September 2027, were still awaiting it" in text
+
+
+def test_answer_is_told_between_the_letter_it_answers_and_the_next(issued):
+    def issue_follow_up(minutes):
+        follow_up(issued, LATE)
+        issued.scenario.staff = issued.scenario.at(issued.scenario.staff, AT + timedelta(minutes=minutes))
+        issued.letter = issued.issue_with(0, 2)
+        return f"It was repeated as demand 1 of {issued.letter.reference}."
+
+    answer = "The response received on 21 November 2026 rejected this demand."
+    second = issue_follow_up(1)
+    respond(issued, "refused", at=AT)  # The same day, but typed as earlier than the letter.
+    assert f"{second} The new deadline was set at 1 September 2027. {answer}" in read_draft(issued)
+    third = issue_follow_up(2)
+    assert f"{second} {answer} {third} The new deadline" in read_draft(issued)
+
+
+def test_name_removed_from_another_letter_is_counted_but_not_listed(issued):
+    follow_up(issued, LATE)
+    second = issued.issue_with(0, 2)
+    issued.run(supplements.withdraw_name, issued.member(0))
+    text = read_draft(issued, issue_id=second.id)
+    assert f"of {second.reference}\nCompany 2, Inc.\n1 member is included in the total but not named." in text
+
+
+def test_status_of_a_supplement_to_a_follow_up_has_the_subject_of_the_follow_up(issued):
+    subject, scenario = follow_up(issued, LATE).subject, issued.scenario
+    issued.letter = issued.issue_with(0, 2)
+    issued.start_supplement()
+    assert db.read(get_round_status_page, scenario.staff, scenario.open("1").id, TODAY).title == subject
 
 
 def test_name_removed_since_a_demand_cited_it_is_omitted(issued):

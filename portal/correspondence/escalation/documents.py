@@ -47,7 +47,8 @@ class EscalationCase:
     """The input for a document: the public edition's projection, its addenda and the case's demands.
 
     ``letters`` are all those in force, oldest first, without supplements. Only a letter from the
-    questionnaire has a ``brief``. A document says nothing about what is missing here.
+    questionnaire has a ``brief``. A document says nothing about what is missing here. ``removed_names`` were
+    taken off the public page of any of the case's letters.
     """
 
     letter: Mapping[str, Any]
@@ -57,6 +58,7 @@ class EscalationCase:
     today: date | None = None
     brief: Brief | None = None
     letters: Sequence[EscalationCase] = ()
+    removed_names: frozenset[str] = frozenset()
 
     @property
     def from_template(self) -> bool:
@@ -406,17 +408,21 @@ def _build_summary_part(case: EscalationCase) -> DocumentPart:
     return heading, [*opening, *case.sequel.list_messages(withdrawals=True)]
 
 
-def _list_current_names(entries: Sequence[SignatoryStatus]) -> list[LazyMessage]:
-    return [multilingual_message(entry.names) for entry in entries if entry.names and not entry.withdrew_at]
+def _list_current_names(case: EscalationCase, entries: Sequence[SignatoryStatus]) -> list[LazyMessage]:
+    return [
+        multilingual_message(entry.names)
+        for entry in entries
+        if entry.names and not entry.withdrew_at and case.removed_names.isdisjoint(entry.names.values())
+    ]
 
 
 def _build_supporters_part(case: EscalationCase) -> DocumentPart:
     letters = (case.sequel, *case.sequel.active_supplements.values())
-    paragraphs = [name for letter in letters for name in _list_current_names(letter.names)]
+    paragraphs = [name for letter in letters for name in _list_current_names(case, letter.names)]
     paragraphs += [
         msg("%(name)s (supporter)", name=name)
         for letter in letters
-        for name in _list_current_names(letter.supporters.names)
+        for name in _list_current_names(case, letter.supporters.names)
     ]
     if unnamed := case.sequel.total + case.sequel.duplicates + case.sequel.supporter_total - len(paragraphs):
         paragraphs.append(

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import UTC, date
 
 from portal.core.i18n.messages import LazyMessage, join_messages, msg, multilingual_message
 from portal.correspondence.chronology import Chronology
-from portal.correspondence.demand_status import Assessment, DemandStatus
+from portal.correspondence.demand_status import Assessment, DemandStatus, Mention
 from portal.correspondence.labels import ASSESSMENT_LABELS
 from portal.letters.pdf.labels import format_western_date
 
@@ -45,11 +45,11 @@ def iter_demand_history(
     )
     if demand.deadline:
         yield msg("The letter set a deadline of %(day)s.", day=format_day(demand.deadline))
-    is_repeated_later = any(
-        status.answered_at and status.answered_at < later.issue.reserved_at for later in status.mentions[1:]
-    )
-    repeats, outcome = _iter_repeats(status), _iter_outcome(status, chronology)
-    yield from (*outcome, *repeats) if is_repeated_later else (*repeats, *outcome)
+    repeats = [m for m in status.mentions if m.issue.is_in_force and m.issue.reference != status.reference]
+    answered = _count_before_answer(repeats, status, chronology)
+    sentences = list(_iter_repeats(repeats, status))
+    position = answered if answered < len(repeats) else len(sentences)
+    yield from (*sentences[:position], *_iter_outcome(status, chronology), *sentences[position:])
     if today and is_answer_missing(status, chronology):
         yield (
             msg("As of %(day)s, no further answer to this demand had been received.", day=format_day(today))
@@ -58,14 +58,27 @@ def iter_demand_history(
         )
 
 
-def _iter_repeats(status: DemandStatus) -> Iterator[LazyMessage]:
-    for later in status.mentions:
-        if later.issue.is_in_force and later.issue.reference != status.reference:
-            yield msg(
-                "It was repeated as demand %(n)s of %(reference)s.",
-                n=later.demand.number,
-                reference=later.issue.reference,
-            )
+def _count_before_answer(
+    repeats: Sequence[Mention], status: DemandStatus, chronology: Chronology | None
+) -> int:
+    """Count the *repeats* that precede the last answer. Its time is typed, so it may predate its letter's."""
+    if status.answered_at is None:
+        return len(repeats)
+    times = [status.answered_at] + [
+        letter.issue.reserved_at
+        for letter in (chronology.view.issues if chronology else ())
+        if any(response.received_at == status.answered_at for response in letter.responses)
+    ]
+    return sum(repeat.issue.reserved_at <= max(times) for repeat in repeats)
+
+
+def _iter_repeats(repeats: Sequence[Mention], status: DemandStatus) -> Iterator[LazyMessage]:
+    for later in repeats:
+        yield msg(
+            "It was repeated as demand %(n)s of %(reference)s.",
+            n=later.demand.number,
+            reference=later.issue.reference,
+        )
     if status.current_deadline and status.current_deadline != status.demand.deadline:
         yield msg("The new deadline was set at %(day)s.", day=format_day(status.current_deadline))
 

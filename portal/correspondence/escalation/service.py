@@ -25,6 +25,7 @@ from portal.drafting.text.document import Block, Document
 from portal.drafting.text.inline import to_plain_text
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
+from portal.letters.register.case_names import list_removed_names
 from portal.letters.register.public_text import check_public_text, find_withheld
 from portal.letters.register.queries import get_issue_row
 from portal.members import service as members
@@ -92,7 +93,12 @@ def _load_case(
         if entry.issue.is_in_force and not entry.issue.supplements
     ]
     return issue, replace(
-        case, demands=chronology.view.demands, chronology=chronology, today=today, letters=in_force
+        case,
+        demands=chronology.view.demands,
+        chronology=chronology,
+        today=today,
+        letters=in_force,
+        removed_names=list_removed_names(session, issue.campaign_id),
     )
 
 
