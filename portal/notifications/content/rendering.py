@@ -12,7 +12,7 @@ context it receives:
 - ``attached``: whether the message's stored files are attached. ``attach_text(name, text)`` adds a text file.
 
 Three filters format ISO 8601 values: ``when`` (date and time), ``day`` (the date in the reader's time zone)
-and ``date`` (the date as given).
+and ``date`` (the date as given). ``in_language`` picks the reader's language from a text keyed by language.
 
 Blocks and ``base_url`` are written into the text as markers that nobody can guess, so nothing that a user
 wrote can become a link or a button.
