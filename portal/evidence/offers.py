@@ -214,6 +214,18 @@ def describe_accepted_offers(session: Session, campaign_id: str) -> list[dict[st
     ]
 
 
+def list_offered_titles(session: Session, campaign_id: str) -> frozenset[tuple[str, str]]:
+    """Return the member's ID and the work, as offered and as edited, of each offer that was not declined."""
+    rows = session.execute(
+        sa.select(Offer.member_id, Offer.texts, Exhibit.work)
+        .outerjoin(Exhibit, Exhibit.id == Offer.exhibit_id)
+        .where(Offer.campaign_id == campaign_id, Offer.sha256.is_not(None))
+    )
+    return frozenset(
+        (row.member_id, title) for row in rows for title in (row.texts["work"], row.work) if title
+    )
+
+
 def select_any_pending_offer(campaign_id: str) -> sa.Exists:
     """Return an SQL condition that an offer in the campaign awaits review."""
     return sa.exists().where(Offer.campaign_id == campaign_id, Offer.decided_at.is_(None))

@@ -19,6 +19,8 @@ from portal.letters.preflight.publication import apply_publication_choice
 from portal.letters.preflight.service import check_round, run_preflight
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
+from portal.letters.register.public_text import find_withheld
+from portal.letters.supplements import start_supplement
 from portal.ops.backup.file_refs import list_required_digests
 from portal.signoffs import service as signoffs
 from portal.works.service import return_submission
@@ -29,6 +31,7 @@ from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.queued_mail import list_mail
 
 WORK, PROMPT = "Starfall Odyssey", "a pilot with a crimson scarf"
+OFFERED = "The Black Witch"
 
 
 @pytest.fixture
@@ -52,9 +55,9 @@ def offer(case, member=1, **changes):
     return db.run(offers.offer_evidence, case.manager(member), **values | changes)
 
 
-def accept(case, offer_id):
+def accept(case, offer_id, **changes):
     """Accept with a description that names no work, so that only the offer ties the exhibit to one."""
-    changes = {"title": {"en": "Clip"}, "work": ""}
+    changes = {"title": {"en": "Clip"}, "work": ""} | changes
     return db.run(
         offers.accept_offer, case.staff, offer_id=offer_id, files=case.installation.files, **changes
     )
@@ -171,12 +174,66 @@ def test_exhibit_is_hidden_if_only_another_company_still_lists_the_work(case):
     assert not list_showing_editions(*case.build_record())
 
 
-def test_without_works_lists_exhibit_follows_naming(case):
+@pytest.fixture
+def case_without_lists(app):
+    case = Campaign(app)
     db.run(
         lambda session, _act: session.execute(sa.text("UPDATE campaign SET collects_works = false")),
         case.staff,
     )
-    case.scenario.submissions.clear()
+    return case
+
+
+def is_withheld(case, title, reader=None):
+    reader_id = None if reader is None else case.scenario.member_ids[reader]
+    return db.fetch(find_withheld, case.scenario.campaign_id, f"We removed “{title}”.", reader_id) == title
+
+
+def test_title_known_only_from_evidence_is_withheld_from_shared_text_unless_it_is_public(case_without_lists):
+    case = case_without_lists
+    accept(case, offer(case, work=OFFERED))
+    accept(case, offer(case, member=0, work="Harbour Lights", data=b"public"))
+    accept(case, offer(case, member=0, work="Winter Garden", data=b"recipient"), addressee_only=True)
+    accept(case, offer(case, work="Moon Princes", data=b"misspelled"), work="Moon Princess")
+    case.vote()
+    case.issue()
+    assert [is_withheld(case, OFFERED, reader) for reader in (0, 1)] == [True, False]
+    titles = ("Harbour Lights", "Winter Garden", "Moon Princess", "Late Bloom")
+    assert [is_withheld(case, title) for title in titles] == [False, True, True, False]
+    pending = offer(case, work="Late Bloom", data=b"late")
+    assert is_withheld(case, "Late Bloom")
+    db.run(offers.decline_offer, case.staff, offer_id=pending)
+    assert not is_withheld(case, "Late Bloom")
+
+
+def test_title_known_only_from_evidence_follows_naming_in_other_exhibits_and_the_text(case_without_lists):
+    case = case_without_lists
+    accept(case, offer(case, work=OFFERED))
+    case.add_exhibit(f"A second scene from “{OFFERED}”")
+    case.add_sentence(f"One example is “{OFFERED}”.")
+    case.vote()
+    assert "A second scene" not in case.project()
+    findings = list(check_disclosure(*case.build_record(), is_final=True))
+    assert any(f"appears to mention {OFFERED}" in finding.message.render("en") for finding in findings)
+    case.scenario.sign(1)
+    assert "A second scene" in case.project()
+    assert not list(check_disclosure(*case.build_record(), is_final=True))
+
+
+def test_supplement_keeps_a_title_that_its_letter_shows_and_hides_one_that_it_does_not(case_without_lists):
+    case = case_without_lists
+    for member, title in ((0, "Harbour Lights"), (1, OFFERED)):
+        accept(case, offer(case, member=member, work=title, data=title.encode()))
+        case.add_exhibit(f"A second scene from “{title}”")
+    case.vote()
+    case.scenario.letter_id = db.run(start_supplement, case.staff, issue_id=case.issue().id)
+    case.open("1")
+    case.scenario.sign(2)
+    assert ("Harbour Lights" in case.project(), OFFERED in case.project()) == (True, False)
+
+
+def test_without_works_lists_exhibit_follows_naming(case_without_lists):
+    case = case_without_lists
     accept(case, offer(case, member=0))
     case.open()
     for consents, expected in ((CONSENTS, {"addressee", "public"}), (HIDDEN, set())):

@@ -109,6 +109,8 @@ def _iter_disclosures(
             owners.setdefault((TermKind.work, title), []).extend(work.owners)
             if work.consent not in schema.VISIBLE_CONSENTS[edition] or not named_ids.issuperset(work.owners):
                 withheld_titles.add(title)
+    for member_id, title in hidden.offered:  # No list withholds these, so the text only gets a warning.
+        owners.setdefault((TermKind.work, title), []).append(member_id)
 
     def build(part: str, mention: Mention, effect: Effect, **place: Any) -> Disclosure:
         member_ids = tuple(dict.fromkeys(owners[mention.kind, mention.term]))

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 from typing import Any, Final
 
 from portal.core.digest import digest_bytes
@@ -99,22 +100,27 @@ def omit_creators(matcher: Matcher, works: Sequence[ScheduledWork]) -> list[Sche
 
 @dataclass(frozen=True)
 class HiddenContent:
-    """The ``members`` and ``works`` that an edition does not show, and those that it does."""
+    """The ``members`` and ``works`` that an edition does not show, and those that it does.
+
+    ``offered`` has the member's ID and the title for each work that is known only from a member's evidence.
+    """
 
     members: Sequence[Mapping[str, Any]]
     works: Sequence[ScheduledWork]
     visible_members: Sequence[Mapping[str, Any]]
     visible_works: Sequence[ScheduledWork]
     parties: Sequence[str]
+    offered: Sequence[tuple[str, str]] = ()
+    visible_offered: Sequence[tuple[str, str]] = ()
 
     def build_matcher(self) -> Matcher:
         """Return a matcher for the hidden names and titles."""
         visible_names = [name for member in self.visible_members for name in list_member_names(member)]
         return Matcher(
             (name for member in self.members for name in list_member_names(member)),
-            _iter_titles(self.works),
+            _iter_titles(self.works, self.offered),
             visible_names=[*self.parties, *visible_names],
-            visible_titles=_iter_titles(self.visible_works),
+            visible_titles=_iter_titles(self.visible_works, self.visible_offered),
         )
 
 
@@ -132,12 +138,26 @@ def get_hidden_content(
         {**member, "aliases": aliases[member["member"]]} if member["member"] in aliases else member
         for member in ([*visible, *hidden] if hide_all else hidden)
     ]
+    offered = _list_offered_titles(full, full["exhibits"])
+    if "supplements" in full:  # The other companies' evidence follows their own letter.
+        offered = [pair for pair in offered if any(pair[0] == member["member"] for member in hidden)]
     if hide_all:
-        return HiddenContent(hidden, works, (), (), list_party_names(full))
+        return HiddenContent(hidden, works, (), (), list_party_names(full), offered)
+    named_ids = {member["member"] for member in visible}
+    printed = [exhibit for exhibit in get_edition_exhibits(full, edition) if "title" in exhibit]
+    shown = [] if full["schedule"] else _list_offered_titles(full, printed)
     listed = list_edition_works(full, edition, works)
     listed_ids = set(map(id, listed))
     unlisted = [work for work in works if id(work) not in listed_ids]
-    return HiddenContent(hidden, unlisted, visible, listed, list_party_names(full))
+    return HiddenContent(
+        hidden,
+        unlisted,
+        visible,
+        listed,
+        list_party_names(full),
+        offered=[pair for pair in offered if pair[0] not in named_ids],
+        visible_offered=[pair for pair in shown if pair[0] in named_ids],
+    )
 
 
 def get_edition_exhibits(full: Mapping[str, Any], edition: EditionKind) -> list[Mapping[str, Any]]:
@@ -257,8 +277,21 @@ def _is_named(signatory: Mapping[str, Any], edition: EditionKind) -> bool:
     return Consent(signatory["consent"]) in VISIBLE_CONSENTS[edition]
 
 
-def _iter_titles(works: Iterable[ScheduledWork]) -> Iterable[str]:
-    return (title for work in works for title in work.all_titles)
+def _iter_titles(works: Iterable[ScheduledWork], offered: Iterable[tuple[str, str]]) -> Iterable[str]:
+    return chain((title for work in works for title in work.all_titles), (title for _id, title in offered))
+
+
+def _list_offered_titles(
+    full: Mapping[str, Any], exhibits: Iterable[Mapping[str, Any]]
+) -> list[tuple[str, str]]:
+    """Return the member's ID and each title, as offered and as printed, of *exhibits* outside any list."""
+    printed = {exhibit["number"]: exhibit.get("work") for exhibit in exhibits}
+    return [
+        (offer["member"], title)
+        for offer in full.get("redacted", {}).get("offers", ())
+        if offer["number"] in printed and not (offer["from_list"] and full["schedule"])
+        for title in filter(None, (offer["work"], printed[offer["number"]]))
+    ]
 
 
 def _split_by_visibility(

@@ -1,6 +1,7 @@
 """Search the text that staff share with members or the public. The caller checks access.
 
-Every company of a case and every submitted title is withheld, unless the sealed public editions show it.
+Every company of a case, and every title in a works list or a member's evidence, is withheld unless the
+sealed public editions show it.
 Companies that declined or never answered count too, so a hidden text does not tell that a company signed.
 """
 
@@ -16,6 +17,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.evidence.offers import list_offered_titles
 from portal.letters.issuance.snapshot import deserialize_scheduled_work
 from portal.letters.models import Issue
 from portal.letters.record import editions, schema
@@ -93,11 +95,13 @@ def _load_index(session: Session, campaign_id: str, shown_ids: tuple[str, ...]) 
     parties = frozenset(name for frame in frames for name in list_party_names(frame))
     submitters = map_submitters(session, campaign_id)
     removed = case_names.list_removed_ids(session, campaign_id)
-    cache = _get_index_cache(names, parties, frozenset(submitters), removed, shown_ids)
+    offered = list_offered_titles(session, campaign_id)
+    cache = _get_index_cache(names, parties, frozenset(submitters), offered, removed, shown_ids)
     if not cache:
         titles = [
             (submitters[key], title) for key, title, _ in load_submitted_titles(session, list(submitters))
         ]
+        titles += offered
         owners = defaultdict(set)
         for member_id, term in (*names, *titles):
             owners[fold(term)].add(member_id)
@@ -130,5 +134,6 @@ def _list_public_terms(issues: Iterable[Issue], removed: frozenset[str]) -> set[
             (("member", member["member"]) for member in named),
             (("name", name) for member in named for name in list_member_names(member)),
             (("title", title) for work in listed for title in work.all_titles),
+            (("title", title) for member_id, title in content.visible_offered if member_id not in removed),
         )
     return set.intersection(*by_letter.values()) if by_letter else set()
