@@ -95,8 +95,6 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
     event = partial(CaseEvent, audience="outsiders", issue=issue)
     if issue.sealed_at:
         yield event(issue.sealed_at, "issued", msg("%(reference)s issued", reference=reference))
-    if issue.published_at:
-        yield event(issue.published_at, "published", msg("%(reference)s published", reference=reference))
     for delivery in (*letter.deliveries, *letter.voided_deliveries):
         steps = (
             (delivery.dispatched_at, "sent", msg("%(reference)s sent", reference=reference), delivery.slip),
@@ -133,6 +131,8 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
             for at, kind, message, file in steps
             if at
         )
+    if issue.published_at:
+        yield event(issue.published_at, "published", msg("%(reference)s published", reference=reference))
     for response in (*letter.responses, *letter.voided_responses):
         outcomes = (
             msg("Demand %(n)s: %(text)s", n=number, text=ASSESSMENT_LABELS[outcome])
