@@ -18,7 +18,11 @@ from portal.core.permissions import Permission, Role
 from portal.jobs import queue
 from portal.letters import service
 from portal.letters.models import Embargo, Issue, IssueState
-from portal.letters.preflight.publication import list_narrowed_entries, require_publication_confirmed
+from portal.letters.preflight.publication import (
+    list_narrowed_entries,
+    list_narrowed_exhibits,
+    require_publication_confirmed,
+)
 from portal.letters.press_text import PressText, save_press_text
 from portal.letters.record.supporters import list_all_named
 from portal.signoffs import emails
@@ -76,8 +80,30 @@ def _publish_if_due(session: Session, act: Actor, *, issue_id: str) -> None:
     confirmed_at = log.find_entry_time(session, "letters:embargo:set", issue_id) or row.reserved_at
     if entries := list_narrowed_entries(session, row, confirmed_at):
         hold_publication(session, act, row, entries[0]["member"], is_elsewhere=True)
+    elif numbers := _list_exhibits_narrowed_since(session, row, confirmed_at):
+        cancel_embargo(session, act, issue_id=issue_id)
+        emails.notify_staff(
+            session,
+            act,
+            template="letters/exhibit_withheld",
+            round_=get_round_unchecked(session, row.round_id),
+            roles=(Role.case_manager,),
+            about=new_id(),
+            context={"numbers": ", ".join(map(str, numbers))},
+        )
     else:
         service.publish_issue(session, act, issue_id=issue_id, confirmed=True)  # Confirmed in set_embargo.
+
+
+def _list_exhibits_narrowed_since(session: Session, row: Issue, since: datetime) -> list[int]:
+    return [
+        exhibit.number
+        for exhibit in list_narrowed_exhibits(session, row)
+        if any(
+            (log.find_entry_time(session, f"evidence:exhibit:{event}", exhibit.id) or since) > since
+            for event in ("edited", "removed")
+        )
+    ]
 
 
 def hold_publication(

@@ -106,6 +106,7 @@ EMAILS: Final[Mapping[str, _Email]] = {
     ),
     "signoffs/quorum_lost": _Email(msg("Quorum no longer met"), needs_account=True, once_per_round=True),
     "letters/issued": _Email(msg("Letter issued")),
+    "letters/exhibit_withheld": _Email(msg("Exhibit withheld before publication"), needs_account=True),
     "letters/name_removed": _Email(msg("Name removed before publication"), needs_account=True),
     "letters/published": _Email(msg("Letter published")),
     "letters/withdrawn": _Email(msg("Letter withdrawn")),

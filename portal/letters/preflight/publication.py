@@ -15,12 +15,14 @@ from portal.drafting import service as drafting
 from portal.drafting.composition.brief import Publication
 from portal.drafting.composition.composer import PUBLICATION_CLAUSE_PREFIX
 from portal.drafting.composition.library import load_current_clauses
+from portal.evidence.service import ExhibitView, load_exhibits
 from portal.letters.models import Edition, Issue
 from portal.letters.preflight.disclosure import get_fix
 from portal.letters.preflight.findings import Finding
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.supporters import list_all_named, replace_entries
+from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.queries import get_name_removals, list_notices
 from portal.members.member_merge import map_merged_ids
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
@@ -114,6 +116,13 @@ def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | N
             "company has withdrawn its signature or removed its name, since the backup. %(other)s",
             other=conflict or "",
         )
+    if issue is not None and (exhibits := list_narrowed_exhibits(session, issue)):
+        conflict = msg(
+            "The sealed public edition includes exhibits that were later removed or limited to the "
+            "recipient: %(numbers)s. %(other)s",
+            numbers=", ".join(str(exhibit.number) for exhibit in exhibits),
+            other=conflict or "",
+        )
     if get_name_removals(list_notices(session, issue_id), "public"):
         return msg(
             "A signatory has removed its name from the public page, but publishing releases the sealed PDF, "
@@ -147,6 +156,27 @@ def list_narrowed_entries(session: Session, issue: Issue, since: datetime) -> li
         if choices.get(name) not in {None, "public"} and before.get(key, {}).get(name) in {None, "public"}
     }
     return [entry for entry in entries if narrowed & {entry["member"], merged.get(entry["member"])}]
+
+
+def list_narrowed_exhibits(session: Session, issue: Issue) -> list[ExhibitView]:
+    """Return the exhibits that publishing would release, although staff have since removed or limited them.
+
+    A supplement releases none, because its letter must be published first. The caller checks access.
+    """
+    public = {exhibit["number"] for exhibit in issue.record["exhibits"] if not exhibit.get("addressee_only")}
+    if not public or "supplements" in issue.record:
+        return []
+    allowed = {view.number for view in load_exhibits(session, issue.campaign_id) if not view.addressee_only}
+    exhibits = load_exhibits(session, issue.campaign_id, include_removed=True)
+    return [view for view in exhibits if view.number in public - allowed]
+
+
+def map_narrowed_exhibits(session: Session, campaign_id: str) -> dict[int, str]:
+    """Return the reference of the case's last sealed letter for each of its `list_narrowed_exhibits`."""
+    issues = (session.get_one(Issue, issue_id) for issue_id in list_sealed_ids(session, campaign_id))
+    return {
+        view.number: issue.reference for issue in issues for view in list_narrowed_exhibits(session, issue)
+    }
 
 
 def _find_choice_conflict(session: Session, issue_id: str) -> LazyMessage | None:

@@ -47,3 +47,9 @@ def publication_warning_of(issue_id: str) -> LazyMessage | None:
     if not act.may(Permission.letter_publish):
         return None
     return db.fetch(publication.find_publication_warning, issue_id)
+
+
+@bp.app_template_global("narrowed_exhibits_of")
+def _map_narrowed_exhibits(campaign_id: str) -> dict[int, str]:
+    """Return, for staff, a letter whose public edition has each exhibit that is no longer public."""
+    return db.fetch(publication.map_narrowed_exhibits, campaign_id) if current_actor().is_staff else {}

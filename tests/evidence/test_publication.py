@@ -1,0 +1,72 @@
+"""An exhibit that is withheld after its letter was sealed is published only if staff confirm that."""
+
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict
+from portal.evidence import service
+from portal.letters import embargo
+from portal.letters import service as letters
+from portal.notifications.content.rendering import render_email
+from portal.notifications.mailer import get_mailer
+from tests.application.small_app import client_of
+from tests.support.disclosure import Campaign
+from tests.support.queued_mail import list_mail
+
+WARNING = "removed or limited to the recipient: 2."
+CHANGES = pytest.mark.parametrize(
+    ("change", "arguments"), [(service.edit_exhibit, {"addressee_only": True}), (service.remove_exhibit, {})]
+)
+
+
+@pytest.fixture
+def case(app):
+    case = Campaign(app)
+    case.vote()
+    case.letter = case.issue()
+    case.exhibit_id = db.fetch(service.load_exhibits, case.scenario.campaign_id)[1].id
+    return case
+
+
+def after(case, hours):
+    return case.scenario.at(case.staff, case.staff.at + timedelta(hours=hours))
+
+
+@CHANGES
+def test_publishing_needs_a_confirmation(case, change, arguments):
+    db.run(change, case.staff, exhibit_id=case.exhibit_id, **arguments)
+    with pytest.raises(Conflict) as caught:
+        db.run(letters.publish_issue, case.staff, issue_id=case.letter.id)
+    assert WARNING in caught.value.sentence.render("en")
+    assert db.run(letters.publish_issue, case.staff, issue_id=case.letter.id, confirmed=True).published_at
+
+
+@CHANGES
+def test_scheduled_publication_is_cancelled_unless_it_was_confirmed_afterwards(case, change, arguments):
+    job = {"issue_id": case.letter.id}
+    db.run(embargo.set_embargo, case.staff, **job, until=after(case, 2).at)
+    db.run(change, after(case, 1), exhibit_id=case.exhibit_id, **arguments)
+    embargo.run_publish_job(system_actor(after(case, 2).at), job)
+    assert db.read(letters.get_issue, case.staff, **job).published_at is None
+    ((_, context),) = list_mail("letters/exhibit_withheld")
+    assert WARNING in render_email("letters/exhibit_withheld", "en", context, get_mailer())[1]
+
+    db.run(embargo.set_embargo, after(case, 3), **job, until=after(case, 4).at, confirmed=True)
+    embargo.run_publish_job(system_actor(after(case, 4).at), job)
+    assert db.read(letters.get_issue, case.staff, **job).published_at
+
+
+def test_exhibit_list_and_regulators_letter_say_that_the_public_edition_still_has_it(case):
+    client = client_of(case.app, case.staff)
+
+    def list_notices():
+        exhibits = client.get(f"/campaigns/{case.scenario.campaign_id}/exhibits").text
+        draft = client.get(f"/issues/{case.letter.id}/prepared/regulator").text
+        return [f"Still in the public edition of {case.letter.reference}" in exhibits, WARNING in draft]
+
+    assert list_notices() == [False, False]
+    db.run(service.edit_exhibit, case.staff, exhibit_id=case.exhibit_id, addressee_only=True)
+    assert list_notices() == [True, True]
