@@ -69,4 +69,5 @@ def _list_titles(member_id: str) -> frozenset[str]:
     for submission in list_rows("works_submission", member_id=member_id):
         rows += list_rows("works_submitted_row", _MAX_TITLES, submission_id=submission.id)
     titles = {title for row in rows for title in (row.title, row.title_ja, row.title_en) if title}
+    titles |= {offer.texts["work"] for offer in list_rows("exhibit_offer", member_id=member_id)}
     return frozenset(title for title in titles if len(normalize_text(title).encode()) >= _MIN_TITLE_BYTES)
