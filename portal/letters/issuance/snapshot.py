@@ -14,6 +14,7 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.evidence.offers import describe_accepted_offers
 from portal.letters.installation import Installation
+from portal.letters.issuance.earlier_titles import find_withheld_titles
 from portal.letters.issuance.vote_summary import build_vote_summary
 from portal.letters.models import Issue
 from portal.letters.record import editions
@@ -77,6 +78,7 @@ def build_round_record(
     if "supplements" in frozen.frame:
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
     withheld = _add_withheld_earlier(session, full, frozen)
+    _add_withheld_titles(session, full, frozen)
     full = _with_aliases(session, full, withheld)
     removed = [*list_removed_titles(session, frozen.round_id, frozen.signoffs)]
     if withheld and full["exhibits"]:
@@ -117,6 +119,18 @@ def _add_withheld_earlier(
     if withheld and "supplements" not in letter.frame:
         full.setdefault("redacted", {})["withheld"] = withheld
     return withheld
+
+
+def _add_withheld_titles(session: Session, full: dict[str, Any], letter: IssuanceSnapshot) -> None:
+    """Store ``redacted.titles``, so that an owner's choice holds even if it does not sign this letter."""
+    if "supplements" in letter.frame or not (ids := case_names.list_sealed_ids(session, letter.campaign_id)):
+        return
+    issues = (session.get_one(Issue, issue_id) for issue_id in ids)
+    earlier = ((issue.record, [*map(deserialize_scheduled_work, issue.works)]) for issue in issues)
+    if titles := find_withheld_titles(
+        full, earlier, case_names.list_removed_ids(session, letter.campaign_id)
+    ):
+        full.setdefault("redacted", {})["titles"] = titles
 
 
 def _with_aliases(session: Session, full: dict[str, Any], withheld_ids: Iterable[str]) -> dict[str, Any]:

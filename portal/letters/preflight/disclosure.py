@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, msg, multilingual_message
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.disclosure import Disclosure, Effect, find_disclosures
-from portal.letters.record.editions import list_editions, list_hidden_offers
+from portal.letters.record.editions import get_edition_exhibits, list_editions, list_hidden_offers
 from portal.letters.record.schema import EditionKind, ScheduledWork, iter_blocks
 from portal.letters.record.supporters import list_supporters
 from portal.signoffs.disclosure.matcher import TermKind
@@ -60,7 +60,11 @@ def check_disclosure(
         yield Finding("mention", message, fix="exhibit")
     reported = set()
     supporter_ids = {supporter["member"] for supporter in list_supporters(full)}
-    for mention in find_disclosures(full, works, hide_all=not is_final):
+    mentions = find_disclosures(full, works, hide_all=not is_final)
+    if is_final and "supplements" not in full:
+        explained = {(edition, number) for edition, numbers in hidden.items() for number in numbers}
+        yield from _check_omissions(full, explained.union((one.edition, one.exhibit) for one in mentions))
+    for mention in mentions:
         if (
             mention.exhibit not in hidden[mention.edition]
             and (key := (mention.term, mention.part, mention.exhibit, mention.effect)) not in reported
@@ -74,6 +78,29 @@ def check_disclosure(
             ):
                 message = msg("%(problem)s Alternatively, void the supporter’s signature.", problem=message)
             yield Finding("mention", message, is_final and mention.effect is Effect.blocks, get_fix(mention))
+
+
+def _check_omissions(
+    full: Mapping[str, Any], explained: Collection[tuple[EditionKind, int | None]]
+) -> Iterator[Finding]:
+    """Report the exhibits that lose a field for a reason outside the record, such as a non-signer's work."""
+    for edition in list_editions(full):
+        numbers = {number for number, _field in full.get("redacted", {}).get(edition.value, ())}
+        for exhibit in get_edition_exhibits(full, edition):
+            if (
+                "title" in exhibit
+                and exhibit["number"] in numbers
+                and (edition, exhibit["number"]) not in explained
+            ):
+                message = msg(
+                    "Exhibit %(n)s mentions a name or work that no signatory has agreed to show, so "
+                    "%(edition)s omits its image, its URL and any field with that name.",
+                    n=exhibit["number"],
+                    edition=msg("the public edition")
+                    if edition is EditionKind.public
+                    else msg("the recipient edition"),
+                )
+                yield Finding("mention", message, fix="exhibit")
 
 
 def check_images(full: Mapping[str, Any]) -> Iterator[Finding]:

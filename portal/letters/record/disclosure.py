@@ -109,8 +109,9 @@ def _iter_disclosures(
             owners.setdefault((TermKind.work, title), []).extend(work.owners)
             if work.consent not in schema.VISIBLE_CONSENTS[edition] or not named_ids.issuperset(work.owners):
                 withheld_titles.add(title)
-    for member_id, title in hidden.offered:  # No list withholds these, so the text only gets a warning.
+    for member_id, title in (*hidden.offered, *hidden.earlier):
         owners.setdefault((TermKind.work, title), []).append(member_id)
+    withheld_titles.update(title for _id, title in hidden.earlier)  # A title from evidence only warns.
 
     def build(part: str, mention: Mention, effect: Effect, **place: Any) -> Disclosure:
         member_ids = tuple(dict.fromkeys(owners[mention.kind, mention.term]))

@@ -103,6 +103,7 @@ class HiddenContent:
     """The ``members`` and ``works`` that an edition does not show, and those that it does.
 
     ``offered`` has the member's ID and the title for each work that is known only from a member's evidence.
+    ``earlier`` has the same for each title in the text that was withheld on an earlier letter.
     """
 
     members: Sequence[Mapping[str, Any]]
@@ -112,13 +113,14 @@ class HiddenContent:
     parties: Sequence[str]
     offered: Sequence[tuple[str, str]] = ()
     visible_offered: Sequence[tuple[str, str]] = ()
+    earlier: Sequence[tuple[str, str]] = ()
 
     def build_matcher(self) -> Matcher:
         """Return a matcher for the hidden names and titles."""
         visible_names = [name for member in self.visible_members for name in list_member_names(member)]
         return Matcher(
             (name for member in self.members for name in list_member_names(member)),
-            _iter_titles(self.works, self.offered),
+            _iter_titles(self.works, (*self.offered, *self.earlier)),
             visible_names=[*self.parties, *visible_names],
             visible_titles=_iter_titles(self.visible_works, self.visible_offered),
         )
@@ -141,8 +143,9 @@ def get_hidden_content(
     offered = _list_offered_titles(full, full["exhibits"])
     if "supplements" in full:  # The other companies' evidence follows their own letter.
         offered = [pair for pair in offered if any(pair[0] == member["member"] for member in hidden)]
+    earlier = full.get("redacted", {}).get("titles", ()) if edition is EditionKind.public else ()
     if hide_all:
-        return HiddenContent(hidden, works, (), (), list_party_names(full), offered)
+        return HiddenContent(hidden, works, (), (), list_party_names(full), offered, earlier=earlier)
     named_ids = {member["member"] for member in visible}
     printed = [exhibit for exhibit in get_edition_exhibits(full, edition) if "title" in exhibit]
     shown = [] if full["schedule"] else _list_offered_titles(full, printed)
@@ -157,6 +160,7 @@ def get_hidden_content(
         list_party_names(full),
         offered=[pair for pair in offered if pair[0] not in named_ids],
         visible_offered=[pair for pair in shown if pair[0] in named_ids],
+        earlier=earlier,
     )
 
 

@@ -19,7 +19,7 @@ def add_omissions(
     A signatory loses a signer or location that names another hidden company. ``redacted.entries`` lists
     these for the preflight.
     """
-    case = {**full, "redacted": {**full.get("redacted", {}), "withheld": withheld}}
+    case = {**full, "redacted": {**full.get("redacted", {}), "withheld": withheld, "titles": ()}}
     matcher = editions.get_hidden_content(case, EditionKind.public, ()).build_matcher()
     for entry in list_all_named(full):
         for key in ("signer", "location"):

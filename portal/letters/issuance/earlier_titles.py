@@ -1,0 +1,37 @@
+"""Find the titles in a letter's text that their owners withheld on the case's sealed letters."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any
+
+from portal.letters.record.schema import Consent, ScheduledWork
+from portal.signoffs.disclosure.matcher import Matcher
+from portal.signoffs.disclosure.passages import iter_letter_mentions
+
+
+def find_withheld_titles(
+    full: Mapping[str, Any],
+    earlier: Iterable[tuple[Mapping[str, Any], Sequence[ScheduledWork]]],
+    removed_ids: Collection[str],
+) -> list[list[str]]:
+    """Return ``[member ID, title]`` pairs for the full record's ``redacted.titles``.
+
+    *earlier* has each sealed record with its works, oldest first, so that an owner's last choice counts.
+    *removed_ids* are the companies that removed their name from a public page.
+    """
+    is_public: dict[tuple[str, str], bool] = {}
+    for record, works in earlier:
+        entries = record["signatories"]["named"]
+        named = {entry["member"] for entry in entries if entry.get("agreed", entry["consent"]) == "public"}
+        named.difference_update(removed_ids)
+        for work in works:
+            is_listed = work.consent is Consent.public and named.issuperset(work.owners)
+            is_public |= {(owner, title): is_listed for owner in work.owners for title in work.all_titles}
+    withheld = [pair for pair, is_listed in is_public.items() if not is_listed]
+    matcher = Matcher(
+        titles=(title for _owner, title in withheld),
+        visible_titles=(title for (_owner, title), is_listed in is_public.items() if is_listed),
+    )
+    mentioned = {mention.term for _place, mention in iter_letter_mentions(matcher, full)}
+    return [[owner, title] for owner, title in withheld if title in mentioned]

@@ -1,0 +1,87 @@
+"""A title that its owner withheld stays out of the case's later letters, even if the owner does not sign."""
+
+import pytest
+
+from portal import db
+from portal.core.errors import Conflict
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
+from portal.letters import supplements
+from portal.letters.preflight.service import check_draft, check_round
+from portal.signoffs import service as signoffs
+from tests.support.disclosure import Campaign
+
+PUBLIC, WITHHELD = "Harbour Lights", "Starfall Odyssey"
+
+
+@pytest.fixture
+def case(app):
+    case = Campaign(app)
+    case.list_works(0, PUBLIC)
+    case.list_works(1, WITHHELD)
+    case.vote()
+    case.letter = case.issue()
+    return case
+
+
+def draft_follow_up(case, title=None):
+    scenario = case.scenario
+    text = db.fetch(load_revision, scenario.round.revision_id).document
+    scenario.letter_id = db.run(
+        create_follow_up_letter, case.staff, letter_id=scenario.letter_id, text=text
+    ).id
+    case.add_sentence(f"We could not confirm that you removed “{title}”." if title else "Please reply.")
+
+
+def issue_with(case, *members):
+    case.open("1")
+    for member in members:
+        case.scenario.sign(member)
+    return case.issue()
+
+
+def list_messages(check, case, **scope):
+    findings = db.read(check, case.staff, **scope, house=case.installation)
+    return " ".join(finding.message.render("en") for finding in findings)
+
+
+@pytest.mark.parametrize("title", [PUBLIC, WITHHELD])
+def test_review_warns_only_of_a_title_that_is_not_public(case, title):
+    draft_follow_up(case, title)
+    messages = list_messages(check_draft, case, letter_id=case.scenario.letter_id)
+    assert (f"mentions {title}, which is not public" in messages) == (title == WITHHELD)
+
+
+def test_withheld_title_blocks_the_issue_if_its_owner_does_not_answer(case):
+    draft_follow_up(case, WITHHELD)
+    with pytest.raises(Conflict, match=f"“{WITHHELD}” cannot be listed"):
+        issue_with(case, 0)
+
+
+def test_title_that_its_owner_makes_public_stays_usable(case):
+    for members in ((1,), (2,)):
+        draft_follow_up(case, WITHHELD)
+        assert issue_with(case, *members).state == "sealed"
+
+
+def test_public_title_blocks_the_issue_once_its_owner_has_removed_its_name(case):
+    draft_follow_up(case, PUBLIC)
+    assert issue_with(case, 2).state == "sealed"
+    owner = case.scenario.signatories[case.scenario.member_ids[0]]
+    db.run(supplements.withdraw_name, owner, issue_id=case.letter.id)
+    draft_follow_up(case)
+    with pytest.raises(Conflict, match=f"“{PUBLIC}” cannot be listed"):
+        issue_with(case, 2)
+
+
+def test_officer_is_told_of_an_exhibit_that_loses_the_work_of_a_company_that_did_not_sign(case):
+    case.add_exhibit(f"A scene from “{WITHHELD}”")
+    draft_follow_up(case)
+    case.open("1")
+    case.scenario.sign(0)
+    db.run(signoffs.close_round, case.staff, round_id=case.scenario.round.id)
+    messages = list_messages(check_round, case, round_id=case.scenario.round.id)
+    assert messages.count("mentions a name or work that no signatory has agreed to show") == 2
+    assert (
+        "Exhibit 5 mentions a name or work that no signatory has agreed to show, so the recipient" in messages
+    )
