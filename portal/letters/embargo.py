@@ -38,7 +38,7 @@ def set_embargo(
     *,
     issue_id: str,
     until: datetime,
-    confirmed: bool = False,
+    confirmed: bool | str = False,
     press: PressText | None = None,
 ) -> None:
     """Schedule publication for *until* (timezone-aware), replacing any earlier embargo.

@@ -93,7 +93,7 @@ def save_press_text(session: Session, act: Actor, *, issue_id: str, press: Press
 
 
 def publish_with_press_text(
-    session: Session, act: Actor, *, issue_id: str, confirmed: bool, shown: PressText | None
+    session: Session, act: Actor, *, issue_id: str, confirmed: bool | str, shown: PressText | None
 ) -> IssueView:
     """Publish a letter with the statement that was *shown*. Raise `Conflict` if it has changed since."""
     issue = service.publish_issue(session, act, issue_id=issue_id, confirmed=confirmed)

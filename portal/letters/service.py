@@ -53,11 +53,12 @@ from portal.signoffs.rounds.queries import get_member_round_ids, list_letter_rou
 # --- Publishing and withdrawing ---
 
 
-def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: bool = False) -> IssueView:
+def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: bool | str = False) -> IssueView:
     """Publish the public edition, and email staff and everyone who was asked to sign.
 
     *confirmed* is required if publishing contradicts the letter's publication choice or releases a removed
-    name. Raise `Conflict` if the letter is under embargo or cannot be published.
+    name; see `require_publication_confirmed`. Raise `Conflict` if the letter is under embargo or cannot be
+    published.
     """
     require_permission(act, Permission.letter_publish)
     require_predecessors_published(session, db.lock_row(session, Issue, issue_id))

@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -10,9 +11,10 @@ from portal.core.errors import Conflict
 from portal.evidence import service
 from portal.letters import embargo
 from portal.letters import service as letters
+from portal.letters.supplements import withdraw_name
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
-from tests.application.small_app import client_of
+from tests.application.small_app import client_of, submit
 from tests.support.disclosure import Campaign
 from tests.support.queued_mail import list_mail
 
@@ -70,3 +72,28 @@ def test_exhibit_list_and_regulators_letter_say_that_the_public_edition_still_ha
     assert list_notices() == [False, False]
     db.run(service.edit_exhibit, case.staff, exhibit_id=case.exhibit_id, addressee_only=True)
     assert list_notices() == [True, True]
+
+
+@pytest.mark.parametrize("action", ["publish", "publication"])
+def test_old_tab_confirms_only_the_warning_that_it_showed(case, action):
+    client, path = client_of(case.app, case.staff), f"/issues/{case.letter.id}"
+
+    def read_confirmation():
+        return (
+            lxml.html.fromstring(client.get(f"{path}/publication").text)
+            .get_element_by_id("confirm")
+            .get("value")
+        )
+
+    def send(value):
+        return submit(
+            client, f"{path}/{action}", on=f"{path}/publication", confirm=value, until="2099-01-01T09:00"
+        )
+
+    db.run(service.edit_exhibit, case.staff, exhibit_id=case.exhibit_id, addressee_only=True)
+    old = read_confirmation()
+    db.run(withdraw_name, case.scenario.signatories[case.scenario.member_ids[0]], issue_id=case.letter.id)
+    response = send(old)
+    assert response.status_code == 409
+    assert "removed its name from the public page (Company 0, Inc.)" in response.text
+    assert send(read_confirmation()).status_code == 303

@@ -182,7 +182,7 @@ def publication(issue_id: str) -> ResponseReturnValue:
                 act,
                 issue_id=issue_id,
                 until=form_time_to_utc(form.until.data),
-                confirmed=bool(request.form.get("confirm")),
+                confirmed=request.form.get("confirm", ""),
                 press=typed,
             )
         ),

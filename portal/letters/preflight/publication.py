@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
 from portal.audit.recovery import find_recovery_since
+from portal.core.digest import digest_of
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, join_messages, msg, multilingual_message
 from portal.drafting import service as drafting
@@ -123,20 +124,35 @@ def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | N
             numbers=", ".join(str(exhibit.number) for exhibit in exhibits),
             other=conflict or "",
         )
-    if get_name_removals(list_notices(session, issue_id), "public"):
-        return msg(
-            "A signatory has removed its name from the public page, but publishing releases the sealed PDF, "
-            "which still has its name and any works listed. %(other)s",
-            other=conflict or "",
-        )
-    if issue is not None and (entries := list_narrowed_entries(session, issue, issue.reserved_at)):
-        return msg(
+    return conflict if issue is None else _add_narrowed_companies(session, issue, conflict)
+
+
+def _add_narrowed_companies(
+    session: Session, issue: Issue, warning: LazyMessage | None
+) -> LazyMessage | None:
+    removed = get_name_removals(list_notices(session, issue.id), "public")
+    narrowed = list_narrowed_entries(session, issue, issue.reserved_at)
+    if entries := [entry for entry in narrowed if entry["member"] not in removed]:
+        warning = msg(
             "Since this letter was issued, %(companies)s withheld a name or works elsewhere in this case. "
             "Publishing releases the name and any works listed. %(other)s",
-            companies=join_messages([multilingual_message(entry["names"]) for entry in entries]),
-            other=conflict or "",
+            companies=_join_names(entries),
+            other=warning or "",
         )
-    return conflict
+    if removed:
+        warning = msg(
+            "A signatory has removed its name from the public page (%(companies)s), but publishing releases "
+            "the sealed PDF, which still has its name and any works listed. %(other)s",
+            companies=_join_names(
+                entry for entry in list_all_named(issue.record) if entry["member"] in removed
+            ),
+            other=warning or "",
+        )
+    return warning
+
+
+def _join_names(entries: Iterable[Mapping[str, Any]]) -> LazyMessage:
+    return join_messages([multilingual_message(entry["names"]) for entry in entries])
 
 
 def list_narrowed_entries(session: Session, issue: Issue, since: datetime) -> list[Mapping[str, Any]]:
@@ -195,7 +211,18 @@ def _find_choice_conflict(session: Session, issue_id: str) -> LazyMessage | None
     return None
 
 
-def require_publication_confirmed(session: Session, issue_id: str, *, confirmed: bool) -> None:
-    """Raise `Conflict` if there is a publication warning that the user has not confirmed."""
-    if not confirmed and (warning := find_publication_warning(session, issue_id)) is not None:
+def digest_warning(warning: LazyMessage) -> str:
+    """Return the value with which a form confirms this publication warning and no other."""
+    return digest_of(warning.render("en"))
+
+
+def require_publication_confirmed(session: Session, issue_id: str, *, confirmed: bool | str) -> None:
+    """Raise `Conflict` if there is a publication warning that the user has not confirmed.
+
+    A `digest_warning` confirms only the warning that a page showed. Any other true value confirms every one.
+    """
+    if confirmed and not str(confirmed).startswith("sha256:"):
+        return
+    warning = find_publication_warning(session, issue_id)
+    if warning is not None and confirmed != digest_warning(warning):
         raise Conflict(msg("%(warning)s Tick the box to publish anyway.", warning=warning))

@@ -49,6 +49,9 @@ def publication_warning_of(issue_id: str) -> LazyMessage | None:
     return db.fetch(publication.find_publication_warning, issue_id)
 
 
+bp.add_app_template_filter(publication.digest_warning)
+
+
 @bp.app_template_global("narrowed_exhibits_of")
 def _map_narrowed_exhibits(campaign_id: str) -> dict[int, str]:
     """Return, for staff, a letter whose public edition has each exhibit that is no longer public."""

@@ -231,13 +231,12 @@ def _get_addenda_context(issue_id: str) -> dict[str, object]:
 @route(bp, "/issues/<issue_id>/publish", Permission.letter_publish, methods=("POST",))
 def publish(issue_id: str) -> ResponseReturnValue:
     """Publish the public edition."""
-    is_confirmed = bool(request.form.get("confirm"))
     try:
         issue = db.run(
             press_text.publish_with_press_text,
             current_actor(),
             issue_id=issue_id,
-            confirmed=is_confirmed,
+            confirmed=request.form.get("confirm", ""),
             shown=press_text.read_press_fields(request.form),
         )
     except Conflict as error:
