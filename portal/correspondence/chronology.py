@@ -21,6 +21,7 @@ from portal.correspondence.dto import Attachment, CorrespondenceView, IssueCorre
 from portal.correspondence.labels import ASSESSMENT_LABELS, CHANNEL_LABELS, FAILURE_REASONS
 from portal.correspondence.models import CaseNote, NegotiationMandate
 from portal.letters.dto import IssueView
+from portal.letters.register.queries import get_name_removals, list_notices
 from portal.letters.register.withdrawals import list_withdrawal_details
 from portal.members import service as members
 
@@ -30,9 +31,10 @@ class CaseEvent:
     """Something that happened in a case.
 
     ``kind`` is issued, published, ended, sent, delivered, failed, response, deadline, enquiry, withdrawal,
-    mandate, stage or note. ``audience`` is the widest group that may learn of it; ``company`` means only the
-    one concerned. It covers the time, message and ``outcomes`` (by demand number in ``issue``), but
-    ``details`` and ``files`` are never for outsiders. ``entry_id`` identifies a delivery, response or note.
+    name_removed, mandate, stage or note. ``audience`` is the widest group that may learn of it; ``company``
+    means only the one concerned. It covers the time, message and ``outcomes`` (by demand number in
+    ``issue``), but ``details`` and ``files`` are never for outsiders. ``entry_id`` identifies a delivery,
+    response or note.
     """
 
     at: datetime
@@ -194,6 +196,11 @@ def _iter_staff_events(session: Session, act: Actor, view: CorrespondenceView) -
             yield CaseEvent(
                 gone.at, "withdrawal", message, (multilingual_message(gone.names), gone.reason), issue=issue
             )
+        removals = get_name_removals(list_notices(session, issue.id), "public")
+        for company in members.roll_members(session, list(removals)) if removals else ():
+            message = msg("Name removed from the public page of %(reference)s", reference=issue.reference)
+            at, name = removals[company.member_id], multilingual_message(company.names)
+            yield CaseEvent(at, "name_removed", message, (name,), issue=issue)
     mandates = session.scalars(
         sa.select(NegotiationMandate)
         .filter_by(campaign_id=view.campaign_id)

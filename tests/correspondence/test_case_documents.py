@@ -11,6 +11,7 @@ from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import entries, service
+from portal.correspondence.chronology import get_chronology
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
@@ -21,6 +22,7 @@ from portal.drafting.text.blocks import build_sections
 from portal.drafting.text.document import Block, BlockKind, Document
 from portal.evidence import service as evidence
 from portal.letters import supplements
+from portal.letters.issuance import service as issuance
 from portal.members import service as members
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
@@ -152,7 +154,44 @@ def test_answer_is_told_between_the_letter_it_answers_and_the_next(issued):
     respond(issued, "refused", at=AT)  # The same day, but typed as earlier than the letter.
     assert f"{second} The new deadline was set at 1 September 2027. {answer}" in read_draft(issued)
     third = issue_follow_up(2)
-    assert f"{second} {answer} {third} The new deadline" in read_draft(issued)
+    assert f"{second} The new deadline was set at 1 September 2027. {answer} {third}" in read_draft(issued)
+
+
+def test_missed_deadline_of_a_sent_letter_stays_after_a_follow_up(issued):
+    def issue_follow_up(day):
+        follow_up(issued, day + timedelta(days=30), day)
+        at = AT + (day - TODAY)
+        scenario = issued.scenario
+        scenario.open("1")
+        scenario.carry(0)
+        scenario.countersign()
+        staff = scenario.at(scenario.staff, at)
+        arguments = {"letter_id": scenario.letter_id, "house": issued.installation}
+        issue_id = db.run(issuance.reserve_issue, staff, **arguments).id
+        issuance.seal_issue(staff, issue_id=issue_id, house=issued.installation)
+        return issue_id
+
+    second = issue_follow_up(LATE)
+    assert "by then" not in read_draft(issued)
+    deliver(issued)
+    assert "No answer had been received by then. It was repeated as demand 1" in read_draft(issued)
+    respond(issued, "refused")
+    issue_follow_up(LATE + timedelta(days=60))
+    assert "No further answer" not in read_draft(issued)
+    sent = service.ManualDelivery(service.DeliveryChannel.registered_post, "1 Street", AT + (LATE - TODAY))
+    staff = issued.scenario.at(issued.scenario.staff, AT + (LATE - TODAY))
+    issued.run(service.record_delivery, staff, issue_id=second, sent=sent)
+    assert "set at 1 October 2027. No further answer had been received by then. It was" in read_draft(issued)
+
+
+def test_only_staff_see_who_removed_a_name_in_the_chronology(issued):
+    def list_names(act):
+        chronology = db.read(get_chronology, act, campaign_id=issued.scenario.campaign_id, zone="UTC")
+        return [event.details[0].render("en") for event in chronology.events if event.kind == "name_removed"]
+
+    issued.run(supplements.withdraw_name, issued.member(0))
+    assert (list_names(issued.scenario.staff), list_names(issued.member(2))) == (["Company 0, Inc."], [])
+    assert "Name removed" not in read_draft(issued)
 
 
 def test_name_removed_from_another_letter_is_counted_but_not_listed(issued):

@@ -45,11 +45,7 @@ def iter_demand_history(
     )
     if demand.deadline:
         yield msg("The letter set a deadline of %(day)s.", day=format_day(demand.deadline))
-    repeats = [m for m in status.mentions if m.issue.is_in_force and m.issue.reference != status.reference]
-    answered = _count_before_answer(repeats, status, chronology)
-    sentences = list(_iter_repeats(repeats, status))
-    position = answered if answered < len(repeats) else len(sentences)
-    yield from (*sentences[:position], *_iter_outcome(status, chronology), *sentences[position:])
+    yield from _iter_repeats_and_outcome(status, chronology)
     if today and is_answer_missing(status, chronology):
         yield (
             msg("As of %(day)s, no further answer to this demand had been received.", day=format_day(today))
@@ -72,15 +68,40 @@ def _count_before_answer(
     return sum(repeat.issue.reserved_at <= max(times) for repeat in repeats)
 
 
-def _iter_repeats(repeats: Sequence[Mention], status: DemandStatus) -> Iterator[LazyMessage]:
-    for later in repeats:
+def _iter_repeats_and_outcome(status: DemandStatus, chronology: Chronology | None) -> Iterator[LazyMessage]:
+    """Yield each later letter with its deadline, and put the last answer in its place among them."""
+    repeats = [m for m in status.mentions if m.issue.is_in_force and m.issue.reference != status.reference]
+    answered = _count_before_answer(repeats, status, chronology)
+    due, asked_in = status.demand.deadline, status.reference
+    for index, later in enumerate(repeats):
+        if index == answered:
+            yield from _iter_outcome(status, chronology)
+        elif (index > answered or not status.answered_at) and _has_lapsed(asked_in, due, later, chronology):
+            yield (
+                msg("No further answer had been received by then.")
+                if status.answered_at
+                else msg("No answer had been received by then.")
+            )
         yield msg(
             "It was repeated as demand %(n)s of %(reference)s.",
             n=later.demand.number,
             reference=later.issue.reference,
         )
-    if status.current_deadline and status.current_deadline != status.demand.deadline:
-        yield msg("The new deadline was set at %(day)s.", day=format_day(status.current_deadline))
+        asked_in = ""
+        if later.demand.deadline and later.demand.deadline > (due or date.min):
+            due, asked_in = later.demand.deadline, later.issue.reference
+            yield msg("The new deadline was set at %(day)s.", day=format_day(due))
+    if answered == len(repeats):
+        yield from _iter_outcome(status, chronology)
+
+
+def _has_lapsed(reference: str, due: date | None, later: Mention, chronology: Chronology | None) -> bool:
+    """Return True if the letter *reference* was sent, and its deadline had passed when *later* was issued."""
+    if due is None or chronology is None or later.issue.reserved_at.astimezone(chronology.zone).date() <= due:
+        return False
+    return any(
+        letter.is_delivered for letter in chronology.view.issues if letter.issue.reference == reference
+    )
 
 
 def _iter_outcome(status: DemandStatus, chronology: Chronology | None) -> Iterator[LazyMessage]:
