@@ -8,17 +8,10 @@ CAUSES = {
         "and rendered. The profile is flat."
     ),
     Goal.status: (
-        "The rows are three quarters of the page and take two fifths of the time. Each has about 1.3 KB of "
-        "text, links and labels for phones and screen readers; the goal would mean removing some of them."
+        "The size is missed. The rows are three quarters of the page. Each has about 1.2 KB of text, links "
+        "and labels for phones and screen readers; the goal would mean removing some of them."
     ),
-    Goal.large_status: (
-        "The rows are as large as with 36 members. Half of the time goes to the whole roll and every answer, "
-        "which the tally and the search for withheld names need."
-    ),
-    Goal.signoff: (
-        "Links and choices now hold for a whole case, and the four requests run 185 statements instead of "
-        "159. The profile is flat."
-    ),
+    Goal.large_status: "The size is missed. The page has 50 rows, each as large as with 36 members.",
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
         "writing the file each take between a quarter and two fifths."
