@@ -82,15 +82,8 @@ def _publish_if_due(session: Session, act: Actor, *, issue_id: str) -> None:
         hold_publication(session, act, row, entries[0]["member"], is_elsewhere=True)
     elif numbers := _list_exhibits_narrowed_since(session, row, confirmed_at):
         cancel_embargo(session, act, issue_id=issue_id)
-        emails.notify_staff(
-            session,
-            act,
-            template="letters/exhibit_withheld",
-            round_=get_round_unchecked(session, row.round_id),
-            roles=(Role.case_manager,),
-            about=new_id(),
-            context={"numbers": ", ".join(map(str, numbers))},
-        )
+        context = {"numbers": ", ".join(map(str, numbers))}
+        _notify_managers(session, act, row, template="letters/exhibit_withheld", context=context)
     else:
         service.publish_issue(session, act, issue_id=issue_id, confirmed=True)  # Confirmed in set_embargo.
 
@@ -116,19 +109,26 @@ def hold_publication(
     was_scheduled = service.get_embargo_end(session, row.id) is not None
     cancel_embargo(session, system_actor(act.at), issue_id=row.id)
     names = next(entry["names"] for entry in list_all_named(row.record) if entry["member"] == member_id)
+    context = {
+        "who": dict(names),
+        "reference": row.reference,
+        "was_scheduled": was_scheduled,
+        "is_elsewhere": is_elsewhere,
+    }
+    _notify_managers(session, act, row, template="letters/name_removed", context=context)
+
+
+def _notify_managers(
+    session: Session, act: Actor, row: Issue, *, template: str, context: Mapping[str, Any]
+) -> None:
     emails.notify_staff(
         session,
         act,
-        template="letters/name_removed",
+        template=template,
         round_=get_round_unchecked(session, row.round_id),
         roles=(Role.case_manager,),
         about=new_id(),
-        context={
-            "who": dict(names),
-            "reference": row.reference,
-            "was_scheduled": was_scheduled,
-            "is_elsewhere": is_elsewhere,
-        },
+        context=context,
     )
 
 
