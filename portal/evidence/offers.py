@@ -10,6 +10,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import has_declined
@@ -216,13 +217,18 @@ def describe_accepted_offers(session: Session, campaign_id: str) -> list[dict[st
 
 def list_offered_titles(session: Session, campaign_id: str) -> frozenset[tuple[str, str]]:
     """Return the member's ID and the work, as offered and as edited, of each offer that was not declined."""
-    rows = session.execute(
+    rows = _query_offered_works(session, campaign_id)
+    return frozenset(
+        (row.member_id, title) for row in rows for title in (row.texts["work"], row.work) if title
+    )
+
+
+@db.prepared_query
+def _query_offered_works(campaign_id: str) -> sa.Executable:
+    return (
         sa.select(Offer.member_id, Offer.texts, Exhibit.work)
         .outerjoin(Exhibit, Exhibit.id == Offer.exhibit_id)
         .where(Offer.campaign_id == campaign_id, Offer.sha256.is_not(None))
-    )
-    return frozenset(
-        (row.member_id, title) for row in rows for title in (row.texts["work"], row.work) if title
     )
 
 

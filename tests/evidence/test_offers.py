@@ -16,16 +16,18 @@ from portal.evidence import offers, service
 from portal.evidence.forms import build_offer_form
 from portal.letters.preflight.disclosure import check_disclosure
 from portal.letters.preflight.publication import apply_publication_choice
-from portal.letters.preflight.service import check_round, run_preflight
+from portal.letters.preflight.service import check_draft, check_round, run_preflight
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.letters.register.public_text import find_withheld
 from portal.letters.supplements import start_supplement
 from portal.ops.backup.file_refs import list_required_digests
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError, submit_answer
+from portal.signoffs.disclosure.notices import list_unconsented_mentions
 from portal.works.service import return_submission
 from tests.application.small_app import client_of, small_app, submit
-from tests.signoffs.requests.helpers import client_with, open_vote, send_request, start_code_session
+from tests.signoffs.requests.helpers import answer, client_with, open_vote, send_request, start_code_session
 from tests.signoffs.scenario import CONSENTS
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.queued_mail import list_mail
@@ -214,10 +216,56 @@ def test_title_known_only_from_evidence_follows_naming_in_other_exhibits_and_the
     case.vote()
     assert "A second scene" not in case.project()
     findings = list(check_disclosure(*case.build_record(), is_final=True))
-    assert any(f"appears to mention {OFFERED}" in finding.message.render("en") for finding in findings)
+    [blocking] = [finding.message.render("en") for finding in findings if finding.blocking]
+    assert f"“{OFFERED}” cannot be listed in the public edition" in blocking
+    assert any(
+        "signs without agreeing" in finding.message.render("en")
+        for finding in check_disclosure(*case.build_record(), is_final=False)
+    )
     case.scenario.sign(1)
     assert "A second scene" in case.project()
     assert not list(check_disclosure(*case.build_record(), is_final=True))
+
+
+def test_text_with_an_offered_title_is_reported_at_each_step_and_not_issued(case_without_lists):
+    case, scenario = case_without_lists, case_without_lists.scenario
+    offer(case, work=OFFERED)
+    case.add_sentence(f"One example is “{OFFERED}”.")
+    findings = db.read(check_draft, case.staff, letter_id=scenario.letter_id, house=case.installation)
+    assert any(f"the work “{OFFERED}”" in finding.message.render("en") for finding in findings)
+    case.vote()
+    [named] = db.fetch(list_unconsented_mentions, scenario.round, case.staff.at)
+    assert (named.mention.term, named.has_answered) == (OFFERED, True)
+    with pytest.raises(Conflict, match=f"“{OFFERED}” cannot be listed"):
+        case.issue()
+
+
+def test_offered_title_stays_out_of_a_follow_up_that_its_company_does_not_answer(case_without_lists):
+    case = case_without_lists
+    accept(case, offer(case, work=OFFERED))
+    case.vote()
+    case.issue()
+    case.draft_follow_up(f"Please remove “{OFFERED}”.")
+    case.open("1")
+    case.scenario.sign(0)
+    with pytest.raises(Conflict, match=f"“{OFFERED}” cannot be listed"):
+        case.issue()
+
+
+def test_company_is_told_of_its_offered_title_only_after_the_code(case_without_lists):
+    case, scenario = case_without_lists, case_without_lists.scenario
+    offer(case, work=OFFERED)
+    case.add_sentence(f"One example is “{OFFERED}”.")
+    open_vote(scenario)
+    token = send_request(scenario, member=1)
+    notice = "The letter mentions your company or one of its works."
+    assert notice not in case.app.test_client().get(f"/sign/{token}").text
+    assert [notice in case.read_as(member) for member in (0, 1)] == [False, True]
+    signer = scenario.signatories[scenario.member_ids[1]]
+    values = {**answer(scenario, 1), "title": "Counsel", "earlier": UNSEEN}
+    with pytest.raises(ConfirmationRequiredError):
+        db.run(submit_answer, signer, **values | {"consents": HIDDEN})
+    assert db.run(submit_answer, signer, **values).signoff.decision == "approve"
 
 
 def test_supplement_keeps_a_title_that_its_letter_shows_and_hides_one_that_it_does_not(case_without_lists):

@@ -5,6 +5,8 @@ from datetime import timedelta
 
 from portal import db
 from portal.core.permissions import Role
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
@@ -43,6 +45,14 @@ class Campaign:
 
     def add_sentence(self, sentence):
         self.scenario.publish(change=lambda _code, text: f"{text.rstrip()} {sentence}\n")
+
+    def draft_follow_up(self, sentence):
+        """Start a follow-up with the last round's text and one more sentence."""
+        scenario = self.scenario
+        text = db.fetch(load_revision, scenario.round.revision_id).document
+        letter = db.run(create_follow_up_letter, self.staff, letter_id=scenario.letter_id, text=text)
+        scenario.letter_id = letter.id
+        self.add_sentence(sentence)
 
     def add_exhibit(self, title):
         db.run(

@@ -12,10 +12,10 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import get_localized_text, msg
-from portal.evidence.offers import describe_accepted_offers
+from portal.evidence.offers import describe_accepted_offers, list_offered_titles
 from portal.letters.installation import Installation
-from portal.letters.issuance.earlier_titles import find_withheld_titles
 from portal.letters.issuance.vote_summary import build_vote_summary
+from portal.letters.issuance.withheld_titles import find_withheld_titles
 from portal.letters.models import Issue
 from portal.letters.record import editions
 from portal.letters.record import schema as records
@@ -122,14 +122,15 @@ def _add_withheld_earlier(
 
 
 def _add_withheld_titles(session: Session, full: dict[str, Any], letter: IssuanceSnapshot) -> None:
-    """Store ``redacted.titles``, so that an owner's choice holds even if it does not sign this letter."""
-    if "supplements" in letter.frame or not (ids := case_names.list_sealed_ids(session, letter.campaign_id)):
+    """Store ``redacted.titles``, so that an owner's choice holds for its evidence and on later letters."""
+    ids = () if "supplements" in letter.frame else case_names.list_sealed_ids(session, letter.campaign_id)
+    offered = list_offered_titles(session, letter.campaign_id)
+    if not ids and not offered:
         return
     issues = (session.get_one(Issue, issue_id) for issue_id in ids)
     earlier = ((issue.record, [*map(deserialize_scheduled_work, issue.works)]) for issue in issues)
-    if titles := find_withheld_titles(
-        full, earlier, case_names.list_removed_ids(session, letter.campaign_id)
-    ):
+    removed = case_names.list_removed_ids(session, letter.campaign_id)
+    if titles := find_withheld_titles(full, earlier, removed, offered):
         full.setdefault("redacted", {})["titles"] = titles
 
 

@@ -111,7 +111,8 @@ def _iter_disclosures(
                 withheld_titles.add(title)
     for member_id, title in (*hidden.offered, *hidden.earlier):
         owners.setdefault((TermKind.work, title), []).append(member_id)
-    withheld_titles.update(title for _id, title in hidden.earlier)  # A title from evidence only warns.
+    # Once the answers are known, `earlier` has the offered titles of the companies that signed unnamed.
+    withheld_titles.update(title for _id, title in (*hidden.earlier, *(hidden.offered if hide_all else ())))
 
     def build(part: str, mention: Mention, effect: Effect, **place: Any) -> Disclosure:
         member_ids = tuple(dict.fromkeys(owners[mention.kind, mention.term]))

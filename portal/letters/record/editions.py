@@ -103,7 +103,7 @@ class HiddenContent:
     """The ``members`` and ``works`` that an edition does not show, and those that it does.
 
     ``offered`` has the member's ID and the title for each work that is known only from a member's evidence.
-    ``earlier`` has the same for each title in the text that was withheld on an earlier letter.
+    ``earlier`` has the same for each title in the text that `find_withheld_titles` found.
     """
 
     members: Sequence[Mapping[str, Any]]

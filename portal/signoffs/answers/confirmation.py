@@ -31,6 +31,7 @@ from portal.signoffs.answers.history import get_earlier_consents, get_last_print
 from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
 from portal.signoffs.answers.signing_page import may_have_signed
 from portal.signoffs.consents import narrow_consents
+from portal.signoffs.disclosure.notices import mentions_offered_title
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import APPROVALS, Round
 from portal.signoffs.requests.dto import LinkView
@@ -166,6 +167,8 @@ def _needs_confirmation(
         and may_print_signer(view.frame, member_id, answer["consents"]["naming"])
         and get_last_printed_person(session, view.letter_id, member_id)
     ):
+        return True
+    if answer["consents"]["naming"] != "public" and mentions_offered_title(session, view, member_id):
         return True
     submission = preconditions.get_current_submission(session, view.campaign_id, member_id)
     return not title or (submission.id is not None and not answer["shown"].submission)

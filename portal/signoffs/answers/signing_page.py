@@ -151,7 +151,9 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         request=requests.list_requests(session, act, round_id=view.id).get(line.member_id),
         since=context.since,
         entry=entry,
-        mentions=get_mention_notice(session, view, line, submission.id if submission else None),
+        mentions=get_mention_notice(
+            session, view, line, submission.id if submission else None, with_offers=True
+        ),
         digests=digests,
         is_open=is_open,
         can_answer=is_open and may_answer and (act.grant is None or act.grant.round_id == view.id),

@@ -17,6 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.drafting import service as drafting
+from portal.evidence.offers import list_offered_titles
 from portal.lib.company_names import get_base_key
 from portal.lib.title_keys import fold, list_short_titles
 from portal.members.aliases import map_aliases
@@ -62,9 +63,14 @@ class NamedMember:
 
 
 def get_mention_notice(
-    session: Session, view: RoundView, line: RollLine, submission_id: str | None = None
+    session: Session,
+    view: RoundView,
+    line: RollLine,
+    submission_id: str | None = None,
+    *,
+    with_offers: bool = False,
 ) -> MentionNotice:
-    """Return where the letter mentions the member or a work in *submission_id*.
+    """Return where the letter mentions the member, a work in *submission_id* or, *with_offers*, its evidence.
 
     The result does not depend on any other member's answer or list. A supporter gets no notice, which
     would tell it about the roll and the quorum rule.
@@ -80,7 +86,8 @@ def get_mention_notice(
         search_with(collector := PrefixCollector())
         return collector.prefixes
 
-    titles = works.load_candidate_titles(session, submission_id, list_prefixes) if submission_id else ()
+    titles = works.load_candidate_titles(session, submission_id, list_prefixes) if submission_id else []
+    titles += _list_own_offered_titles(session, view, line.member_id) if with_offers else ()
 
     names = [*_list_names(line), *map_aliases(session).get(line.member_id, ())]
 
@@ -100,6 +107,16 @@ def get_mention_notice(
     )
 
 
+def mentions_offered_title(session: Session, view: RoundView, member_id: str) -> bool:
+    """Return True if the text may mention a work for which the member offered evidence."""
+    titles = _list_own_offered_titles(session, view, member_id)
+    return bool(titles and _search_text(session, view, Matcher(titles=titles)))
+
+
+def _list_own_offered_titles(session: Session, view: RoundView, member_id: str) -> list[str]:
+    return sorted(title for key, title in list_offered_titles(session, view.campaign_id) if key == member_id)
+
+
 def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -> tuple[NamedMember, ...]:
     """Return the mentions in the text that would prevent the issue if nobody changed its answer."""
     if view.frozen_at is not None or not view.leads_to_letter:
@@ -113,20 +130,23 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
     aliases = map_aliases(session)
     known_names = {line.member_id: [*_list_names(line), *aliases.get(line.member_id, ())] for line in roll}
     all_names = tuple(name for known in known_names.values() for name in known)
+    offered = sorted(pair for pair in list_offered_titles(session, view.campaign_id) if pair[0] in approvals)
     if not any(tuple(mentioned.values())) and not _mentions_any(
-        json.dumps(_load_text(session, view)), all_names
+        json.dumps(_load_text(session, view)), all_names, tuple(title for _id, title in offered)
     ):
         return ()  # Most letters mention nobody, so the later choices need not be read.
     approvals = narrow_signatures(session, view, approvals)
     names: dict[str, RollLine] = {}
     visible_names = list_party_names(view.frame)
-    titles: dict[str, RollLine] = {}
+    hidden: dict[str, RollLine] = {}
     for line in roll:
         approval = approvals.get(line.member_id)
         if approval and approval.consents and approval.consents.naming is Naming.public:
             visible_names += _list_names(line)
         else:
             names |= dict.fromkeys(known_names[line.member_id], line)
+            hidden[line.member_id] = line
+    titles = {title: hidden[key] for key, title in offered if key in hidden}
     visible_titles: list[str] = []
     for line in roll:
         if (approval := approvals.get(line.member_id)) and approval.submission_id:
@@ -247,8 +267,8 @@ def _search_text(session: Session, view: RoundView, matcher: Matcher) -> list[Me
 
 
 @lru_cache(maxsize=16)  # Status polls with the same text and names, and indexing the names is slow.
-def _mentions_any(letter_json: str, names: tuple[str, ...]) -> bool:
-    return any(iter_letter_mentions(Matcher(names), json.loads(letter_json)))
+def _mentions_any(letter_json: str, names: tuple[str, ...], titles: tuple[str, ...]) -> bool:
+    return any(iter_letter_mentions(Matcher(names, titles), json.loads(letter_json)))
 
 
 def _summarize(mentions: Iterable[Mention]) -> tuple[Mention, ...]:

@@ -4,8 +4,6 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict
-from portal.drafting.follow_ups import create_follow_up_letter
-from portal.drafting.service import load_revision
 from portal.letters import supplements
 from portal.letters.preflight.service import check_draft, check_round
 from portal.signoffs import service as signoffs
@@ -25,12 +23,7 @@ def case(app):
 
 
 def draft_follow_up(case, title=None):
-    scenario = case.scenario
-    text = db.fetch(load_revision, scenario.round.revision_id).document
-    scenario.letter_id = db.run(
-        create_follow_up_letter, case.staff, letter_id=scenario.letter_id, text=text
-    ).id
-    case.add_sentence(f"We could not confirm that you removed “{title}”." if title else "Please reply.")
+    case.draft_follow_up(f"We could not confirm that you removed “{title}”." if title else "Please reply.")
 
 
 def issue_with(case, *members):
