@@ -94,6 +94,7 @@ def iter_imported_packages(path: Path) -> Iterator[str]:
             yield node.module.partition(".")[0]
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("1.5.2", "11.5.1")
 def test_source_imports_no_unsafe_deserializer_and_uses_random_only_for_jitter() -> None:
     matches = {

@@ -116,6 +116,7 @@ def test_staff_can_ask_a_company_that_declined_to_sign_the_follow_up(issued):
     assert can_read(issued, DECLINER, revision)
 
 
+@pytest.mark.integration
 def test_issued_follow_up_and_its_supplement_stay_hidden_from_a_company_that_declined(issued):
     scenario = issued.scenario
     decline(issued)

@@ -179,6 +179,7 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
     assert (len(office.received()), office.correspondence().failures) == (2, ())
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_concurrent_requests_send_once(office):
     results = run_in_race(office.send, office.send)

@@ -87,6 +87,7 @@ def test_company_that_declined_sees_no_correspondence(issued):
         read_reply(issued, 3, reply)
 
 
+@pytest.mark.integration
 def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     app, issued = app_and_letter
     scenario, text = issued.scenario, "About Company 1, Inc."
@@ -141,6 +142,7 @@ def test_stored_answer_and_withdrawal_reason_lose_a_name_that_is_removed_later(i
     assert db.fetch(letters.get_public_letter, issued.letter.reference).issue.end_reason is None
 
 
+@pytest.mark.integration
 def test_earlier_message_with_a_removed_name_does_not_prevent_changing_the_signer(
     tmp_path, database, make_scenario
 ):
@@ -201,6 +203,7 @@ def test_reasons_that_members_are_emailed_cannot_name_a_company(database, make_s
         scenario.publish(text, lambda _code, source: source + "\n\nMore.")
 
 
+@pytest.mark.integration
 def test_rejected_reason_stays_in_its_form(tmp_path, database, make_scenario):
     with small_app(tmp_path, database) as app:
         scenario, text = make_scenario(6, officers=1, at=datetime.now(UTC)), "Company 1, Inc. disagrees."

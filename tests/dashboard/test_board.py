@@ -121,6 +121,7 @@ def _signatory_email(scenario, n):
         return session.scalar(sa.text("SELECT email FROM person WHERE id = :id"), params)
 
 
+@pytest.mark.integration
 def test_reminder_route_reminds_selected_members_and_preserves_filters(voting):
     scenario = voting.scenario
     scenario.sign(0)
@@ -142,6 +143,7 @@ def test_reminder_route_reminds_selected_members_and_preserves_filters(voting):
     assert [len(contact.reminders) for contact in voting.contacts()] == [0, 1, 1]
 
 
+@pytest.mark.integration
 def test_lapsed_vote_still_shows_missing_approvals_after_new_vote_opens(voting):
     scenario, rounds_url = voting.scenario, f"/drafts/{voting.scenario.letter_id}/rounds"
     scenario.sign(0)
@@ -203,6 +205,7 @@ def test_table_lists_one_page_of_members(voting, monkeypatch):
     assert f'rel="next" href="/rounds/{voting.scenario.round.id}?page=2#companies"' in voting.text()
 
 
+@pytest.mark.integration
 def test_row_button_reminds_users_with_accounts_or_says_why_not(voting):
     scenario = voting.scenario
     scenario.sign(0)

@@ -83,6 +83,7 @@ def test_companies_without_comments_come_first_while_the_draft_is_out(app, offic
     assert list(status.open("?vote=missing").rows) == [AOZORA]
 
 
+@pytest.mark.integration
 def test_email_state_is_that_of_the_latest_link_and_never_sent_for_the_test_inbox(app, office):
     office.send()
     status = Status(app, office)

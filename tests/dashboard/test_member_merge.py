@@ -578,6 +578,7 @@ def test_unauthorized_roles_cannot_preview_or_merge_members(scenario, role):
 # --- concurrency ------------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_concurrent_vote_opening_and_merge_are_serialized(scenario):
     """Either the duplicate is on the roll and the merge is rejected, or the roll omits the duplicate."""

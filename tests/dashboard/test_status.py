@@ -110,6 +110,7 @@ def test_circulated_letter_is_out_for_comments_until_it_is_sent(app):
     assert read_status(app, scenario).stage == "Out for signature"
 
 
+@pytest.mark.integration
 def test_signing_stage_shows_progress_bar_deadline_and_primary_action_once(app):
     scenario = build_recent_scenario(4)
     open_round(scenario)
@@ -187,6 +188,7 @@ def test_board_and_campaign_urls_redirect_auditor_counsel_and_officer_to_status(
         assert {f"{campaign}/{path}" for path in ("figures", "stages")} <= set(links(about.nav))
 
 
+@pytest.mark.integration
 def test_polled_page_links_to_the_countersigning_form_instead_of_showing_it(app):
     scenario = build_recent_scenario()
     open_round(scenario)

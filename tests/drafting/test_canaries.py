@@ -195,6 +195,7 @@ def test_canary_leaks_when_visibility_filter_is_disabled(planted, monkeypatch):
     assert visibility.filter_readable_ids([], "", SharingMode.nobody) == frozenset()
 
 
+@pytest.mark.integration
 def test_no_form_response_leaks_private_comments(planted):
     page = planted.other.get(f"/revisions/{planted.url_values['revision_id']}").text
     token = page.partition('name="csrf_token"')[2].partition('value="')[2].partition('"')[0]

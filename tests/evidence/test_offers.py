@@ -191,6 +191,7 @@ def is_withheld(case, title, reader=None):
     return db.fetch(find_withheld, case.scenario.campaign_id, f"We removed “{title}”.", reader_id) == title
 
 
+@pytest.mark.integration
 def test_title_known_only_from_evidence_is_withheld_from_shared_text_unless_it_is_public(case_without_lists):
     case = case_without_lists
     accept(case, offer(case, work=OFFERED))
@@ -240,6 +241,7 @@ def test_text_with_an_offered_title_is_reported_at_each_step_and_not_issued(case
         case.issue()
 
 
+@pytest.mark.integration
 def test_offered_title_stays_out_of_a_follow_up_that_its_company_does_not_answer(case_without_lists):
     case = case_without_lists
     accept(case, offer(case, work=OFFERED))
@@ -268,6 +270,7 @@ def test_company_is_told_of_its_offered_title_only_after_the_code(case_without_l
     assert db.run(submit_answer, signer, **values).signoff.decision == "approve"
 
 
+@pytest.mark.integration
 def test_supplement_keeps_a_title_that_its_letter_shows_and_hides_one_that_it_does_not(case_without_lists):
     case = case_without_lists
     for member, title in ((0, "Harbour Lights"), (1, OFFERED)):

@@ -46,6 +46,7 @@ def test_publishing_needs_a_confirmation(case, change, arguments):
     assert db.run(letters.publish_issue, case.staff, issue_id=case.letter.id, confirmed=True).published_at
 
 
+@pytest.mark.integration
 @CHANGES
 def test_scheduled_publication_is_cancelled_unless_it_was_confirmed_afterwards(case, change, arguments):
     job = {"issue_id": case.letter.id}
@@ -61,6 +62,7 @@ def test_scheduled_publication_is_cancelled_unless_it_was_confirmed_afterwards(c
     assert db.read(letters.get_issue, case.staff, **job).published_at
 
 
+@pytest.mark.integration
 def test_exhibit_list_and_regulators_letter_say_that_the_public_edition_still_has_it(case):
     client = client_of(case.app, case.staff)
 
@@ -74,6 +76,7 @@ def test_exhibit_list_and_regulators_letter_say_that_the_public_edition_still_ha
     assert list_notices() == [True, True]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("action", ["publish", "publication"])
 def test_old_tab_confirms_only_the_warning_that_it_showed(case, action):
     client, path = client_of(case.app, case.staff), f"/issues/{case.letter.id}"

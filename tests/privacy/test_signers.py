@@ -89,6 +89,7 @@ def test_signer_of_an_unsent_letter_is_found_and_erased(app, make_scenario):
     assert list_tables_with(EMAIL, "Kana Mori") == set()
 
 
+@pytest.mark.integration
 def test_request_for_comments_is_exported_and_erased(app, make_scenario):
     draft = make_scenario(2, at=anonymous_actor().at)
     configure(assurance="standard")

@@ -44,6 +44,7 @@ def count_rows(database: db.Database) -> dict[str, int]:
         }
 
 
+@pytest.mark.integration
 def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
     installation: Installation, database
 ):

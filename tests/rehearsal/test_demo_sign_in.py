@@ -147,6 +147,7 @@ def test_settings_decide_which_local_only_pages_and_links_exist(app, changes, ex
     assert find_exposed(app, base_url=app.extensions["rensho-settings"].base_url) == expected
 
 
+@pytest.mark.integration
 def test_forwarded_requests_cannot_reach_the_inbox_or_demo_sign_in(app):
     create_account(demo.STAFF_EMAIL)
     exposed = {name: find_exposed(app, headers={name: "127.0.0.1"}) for name in FORWARDING_HEADERS}
@@ -190,6 +191,7 @@ def test_no_demo_code_is_issued_for_a_real_authenticator(database):
         db.run(identity.issue_demo_code, now(), person_id=person_id)
 
 
+@pytest.mark.integration
 def test_switching_demo_users_quickly_is_not_rate_limited(app):
     for email in USERS[:2]:
         create_account(email)

@@ -19,6 +19,7 @@ from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 TABLE = "Company,Contact,Email\nHarbour Press,Aiko Mori,aiko@harbour.example\nNorthgate Ltd,,\n"
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("verify_in_process")
 def test_rehearsal_without_works_has_no_schedule_and_uses_the_given_recipients(tmp_path):
     (tmp_path / "members.csv").write_text(TABLE)

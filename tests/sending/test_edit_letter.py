@@ -120,6 +120,7 @@ def test_sole_staff_user_applies_correction_alone_and_signatures_are_kept(vote):
     assert vote.read(progress.is_finished, vote.round, until)
 
 
+@pytest.mark.integration
 def test_correction_is_rejected_unless_confirmed_as_displayed(vote):
     vote.edit("feees", "fees")
     assert "A typo." in vote.submit(422, accepted=[]).text
@@ -190,6 +191,7 @@ def test_counsel_is_advised_who_can_send_material_change(vote):
     assert "Ask a letter manager to send the letter again" in response.text
 
 
+@pytest.mark.integration
 def test_exhibit_added_during_signing_is_sent_without_rewording_the_letter(vote):
     vote.sign(0)
     assert "no changes to send" in vote.edit("feees", "feees").text

@@ -29,6 +29,7 @@ def read_review(user, letter_id):
     return response.text
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", ["draft", "revision", "follow-up"])
 def test_saved_import_is_reported_until_the_next_revision(site, kind):  # noqa: F811  # the fixture
     user = Secretary(site)

@@ -101,6 +101,7 @@ def test_joint_issuer_has_its_only_option_selected_and_cannot_sign_as_a_supporte
         db.run(accept_as_member, office.staff, round_id=view.id, member_id=member_id, answer=answer)
 
 
+@pytest.mark.integration
 def test_company_that_was_unnamed_must_opt_in_as_joint_issuer(app, office, visit):
     office.send()
     sign(visit(), naming="unnamed")
@@ -129,6 +130,7 @@ def test_letter_can_be_sent_again_without_a_joint_issuer_that_declined(site, off
     assert (new_round.rule, list_issuer_ids(new_round.frame)) == (view.chosen_rule, [])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_issuer", [True, False])
 def test_review_warns_that_voided_company_would_be_left_out(site, office, visit, is_issuer):  # noqa: F811
     view = office.send(issuers=[office.members["Acme, Inc."]] if is_issuer else [])
@@ -206,6 +208,7 @@ def test_invalid_latin_name_is_rejected(name):
         parse_latin_name(name)
 
 
+@pytest.mark.integration
 def test_recipient_only_choice_becomes_unnamed_in_a_statement(app, office, visit):
     first = office.send()
     sign(visit(), naming="addressee")

@@ -69,6 +69,7 @@ def test_spelling_follows_governing_law_and_paper_size(brief, spelling):
     }
 
 
+@pytest.mark.integration
 def test_saving_letter_options_on_review_page_keeps_other_input(site, office):  # noqa: F811
     page = open_review(site)
     assert NUMBER not in page

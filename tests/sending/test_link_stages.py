@@ -90,6 +90,7 @@ def test_comment_on_discarded_draft_is_rejected_and_redisplayed(app, letter):
     assert letter.column("SELECT text FROM letter_comment") == []
 
 
+@pytest.mark.integration
 def test_draft_link_without_a_code_reveals_neither_list_nor_comments(app, letter):
     circulate(letter)
     initial_text = Visitor(app).text
@@ -99,6 +100,7 @@ def test_draft_link_without_a_code_reveals_neither_list_nor_comments(app, letter
     assert Visitor(app).text == initial_text
 
 
+@pytest.mark.integration
 def test_works_delegate_page_hides_company_answer_and_signing(app, letter):
     jane = go_to_stage(app, letter, "vote")
     jane.open(jane.link).press("Upload your works list").follow("Ask a colleague to upload the list")
@@ -120,6 +122,7 @@ def test_link_opens_draft_circulated_after_cancelled_vote(app, letter):
 # --- Revisions ---
 
 
+@pytest.mark.integration
 def test_first_link_and_its_session_act_on_the_latest_revision(app, letter):
     jane = go_to_stage(app, letter, "comments")
     letter.send()
@@ -216,6 +219,7 @@ def test_resent_link_hides_declared_title_and_old_link_offers_replacement(app, l
     assert "We have sent a new link" in jane.open(jane.link).press("Email me a new link").text
 
 
+@pytest.mark.integration
 def test_link_resent_60_days_after_vote_still_works(app, letter):
     go_to_stage(app, letter, "carried")
     letter.staff = replace(letter.staff, at=letter.staff.at + timedelta(days=60))
@@ -250,6 +254,7 @@ def test_comment_session_reaches_no_other_company_or_campaign(app, office, reque
     assert jane.open(link).path == link
 
 
+@pytest.mark.integration
 def test_code_session_cannot_access_works_or_sign_after_strict_revision(app, letter):
     jane = go_to_stage(app, letter, "vote")
     revise(letter, strict=True)

@@ -179,6 +179,7 @@ def test_api_reports_a_participant_that_has_nobody_to_ask(app, office):
     assert (notice["code"], notice["examples"]) == ("not_asked", unasked)
 
 
+@pytest.mark.integration
 def test_add_company_asks_about_similar_member_and_reports_result(site, office):  # noqa: F811
     status_path = f"/rounds/{office.send([signer_for('Borealis')]).id}"
     acme = office.members["Acme, Inc."]

@@ -191,6 +191,7 @@ def test_letter_edited_after_review_must_be_reviewed_again(site, office):
     )
 
 
+@pytest.mark.integration
 def test_review_page_rule_builder_validates_and_saves_custom_rule(site, office):
     page = press(site, open_review(site), 200, customize="1", threshold="simple majority")
     page = press(site, page, 200, do="add rule", **{"rule.new": "count"})

@@ -65,6 +65,7 @@ def test_corrected_recipient_keeps_the_letters_address(user):
     assert addressee["address"] == {"en": ["7 Lock Street"]}
 
 
+@pytest.mark.integration
 def test_text_without_recipient_becomes_statement_after_notice_or_cleared_field(user):
     assert "issued as a statement" in user.start(text=LETTER).page
     assert "issued as a statement" not in user.start(text=FINISHED).page

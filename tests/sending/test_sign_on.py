@@ -74,6 +74,7 @@ def test_invalid_details_are_reported_and_kept(visitor, office):
     assert not list_states(office)
 
 
+@pytest.mark.integration
 def test_changing_the_answer_updates_the_request_and_keeps_its_logo(app, office):
     visitor = Visitor(app, open_link(office, letter_options=LetterOptions(signatories=SignatoryStyle.logos)))
     visitor.ask(422, logo=(io.BytesIO(b"not an image"), "logo.png"))
@@ -216,6 +217,7 @@ def test_member_is_offered_the_choice_that_its_signer_made_through_the_link(offi
     assert db.fetch(*lookup) == {"naming": "unnamed"}
 
 
+@pytest.mark.integration
 def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app, office, path, visitor):
     visitor.ask()
     visitor.confirm()

@@ -26,6 +26,7 @@ def test_link_is_off_by_default(site, office):  # noqa: F811
     assert "Sign-on link (off)" in site.get(office.staff, status)
 
 
+@pytest.mark.integration
 def test_review_opens_link_and_offers_the_same_choice_for_a_revision(site, office):  # noqa: F811
     status = press(site, open_review(site), 303, send="1", sign_on="y", eligibility="Open to ports.")
     path = get_link(office).path
@@ -39,6 +40,7 @@ def test_review_opens_link_and_offers_the_same_choice_for_a_revision(site, offic
     assert not get_link(office).is_open
 
 
+@pytest.mark.integration
 def test_lapsed_request_is_not_offered_a_link_that_the_revision_closes(site, office):  # noqa: F811
     press(site, open_review(site), 303, send="1", sign_on="y")
     visitor = Visitor(site.app, get_link(office).path)
@@ -82,6 +84,7 @@ def test_letter_without_invited_signers_has_a_preview(site, office):  # noqa: F8
     assert site.client(office.staff).get(f"/drafts/{office.letter.id}/preview.pdf").data.startswith(b"%PDF")
 
 
+@pytest.mark.integration
 def test_status_page_edits_replaces_and_closes_sign_on_link(site, office):  # noqa: F811
     status = f"/rounds/{office.send().id}"
 

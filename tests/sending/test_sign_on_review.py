@@ -185,6 +185,7 @@ def test_api_lists_accepts_and_rejects_sign_on_requests(desk):
     assert (desk.supporters, desk.queue.requests) == (["Nova"], [])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("size", [60, pytest.param(2_000, marks=pytest.mark.integration)])
 def test_sql_statement_count_does_not_depend_on_number_of_requests(app, desk, size):
     def count_statements(count):
@@ -217,6 +218,7 @@ def test_sql_statement_count_does_not_depend_on_number_of_requests(app, desk, si
     )
 
 
+@pytest.mark.integration
 def test_suspected_duplicate_can_be_overruled_but_a_repeat_cannot(app, desk):
     desk.accept(desk.ask("Nova", email="pat@nova.example"))
     assert desk.accept(desk.ask("Nova", location="Kenya")).decided
@@ -279,6 +281,7 @@ def test_supporters_are_exported_and_their_signers_are_found_once(app, desk):
     assert [person.email for person in db.read(list_signers, desk.staff)].count("pat@nova.example") == 1
 
 
+@pytest.mark.integration
 def test_supporter_yet_to_sign_again_can_be_reminded_or_given_a_new_signer(app, desk):
     desk.accept(desk.ask("Nova", email="pat@nova.example") + desk.ask("Tide", email="pat@tide.example"))
     db.run(erase_signer, desk.staff, emails=["pat@tide.example"], name="", instead="x@erased.invalid")

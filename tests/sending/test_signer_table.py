@@ -74,6 +74,7 @@ def test_edit_that_changes_match_is_shown_before_saving(user):
     user.send(303)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_member", [True, False])
 def test_near_match_must_be_answered_and_editing_company_clears_answer(user, office, is_member):
     member_id = office.members["Delta GmbH"] if is_member else None

@@ -29,6 +29,7 @@ def reopen_review(site):  # noqa: F811
     return site.get(site.scenario.staff, f"/drafts/{site.scenario.letter.id}/review")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("rule", [{"threshold": "unanimity"}, CUSTOM], ids=["preset", "custom"])
 @pytest.mark.parametrize("omit_terms", [False, True])
 def test_resent_letter_keeps_its_terms(site, office, rule, omit_terms):  # noqa: F811
@@ -65,6 +66,7 @@ def test_status_offers_to_extend_or_end_after_a_missed_deadline(site, office):  
     assert list_rounds(office)[0].state == "lapsed"
 
 
+@pytest.mark.integration
 def test_terms_chosen_when_circulating_are_offered_for_the_vote(site, office):  # noqa: F811
     press(
         site,

@@ -40,6 +40,7 @@ def test_sending_confirms_the_guess_and_leaves_the_text_alone(site, office, page
     assert office.review().document == before
 
 
+@pytest.mark.integration
 def test_choices_survive_a_revision_and_follow_a_changed_date(site, office, page):  # noqa: F811
     reply, freeze, _meet = read_review_form(page)["track"]
     press(site, page, 303, send="1", track=[reply, freeze], **{f"due_{freeze}": "2099-06-01"})

@@ -46,6 +46,7 @@ def test_review_sends_typed_signatories_only_when_confirmed(site, office):  # no
     press(site, page, 303, send="1", accept_typed_signatories="y")
 
 
+@pytest.mark.integration
 def test_new_round_page_needs_someone_to_ask_and_typed_signatories_confirmed(site, office):  # noqa: F811
     type_signatories(office)
     invite_and_publish(office)

@@ -69,6 +69,7 @@ def test_concurrent_submissions_of_same_form_create_one_signoff(scenario):
         )
 
 
+@pytest.mark.integration
 def test_closing_during_concurrent_answers_keeps_every_acknowledged_signoff(scenario):
     scenario.open("2/3")
     jobs = [lambda n=n: scenario.sign(n) for n in range(9)]

@@ -77,6 +77,7 @@ def test_only_officer_can_set_own_signature_and_others_cannot_read_it(scenario, 
         db.read(signatures.load_own_signature_image, second, files=installation.files)
 
 
+@pytest.mark.integration
 def test_countersignature_keeps_signature_image_after_officer_removes_it(scenario, installation):
     first, second = scenario.officers[:2]
     scenario.open(officers_needed=2)

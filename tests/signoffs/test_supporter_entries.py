@@ -87,6 +87,7 @@ def test_same_or_narrower_entry_needs_no_review_after_sending_again(scenario):
     assert (printed.consents.naming, printed.printed_entry) == (Naming.addressee, {})
 
 
+@pytest.mark.integration
 def test_wider_naming_stays_out_of_the_record_unless_accepted_in_time(app, scenario):
     scenario.support("Ink Society", naming=Naming.unnamed)
     replaced_id, current_id = sign_again(scenario), sign_again(scenario, signer=SIGNER)

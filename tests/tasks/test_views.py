@@ -119,6 +119,7 @@ def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, scena
         assert session.scalar(sa.text("SELECT count(*) FROM works_staged_row")) == 0
 
 
+@pytest.mark.integration
 def test_background_import_does_not_change_a_list_that_was_submitted_meanwhile(app, scenario):
     scenario.fill(scenario.one, WorkRow("A", kind=WorkKind.tv))
     client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
@@ -144,6 +145,7 @@ def test_finished_task_is_announced_once_on_the_next_page(app, scenario):
     assert "works found" not in get_page_text(client.get("/search"))
 
 
+@pytest.mark.integration
 def test_task_pages_return_404_for_other_users(app, scenario):
     owner, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(owner, works_path, build_csv(LARGE_ROW_COUNT), "canary.csv").headers["Location"]

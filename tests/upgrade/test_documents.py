@@ -86,6 +86,7 @@ def test_stored_receipt_verifies_after_translations_change(baseline, kind, langu
     assert verify_receipt_pdf(*read_receipt(baseline, f"{kind}.{language}.pdf")).is_valid
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("baseline", ["8d64eb5a"], indirect=True)
 def test_receipt_verifies_if_zlib_output_differs(baseline, tmp_path, monkeypatch):
     data, proof, vkey = read_receipt(baseline, "abstain.en.pdf")
@@ -107,6 +108,7 @@ def test_receipt_verifies_without_its_ui_language(baseline, monkeypatch):
     assert verify_receipt_pdf(*read_receipt(baseline, "abstain.ja.pdf")).is_valid
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("baseline", ["cbf6230"], indirect=True)
 def test_unversioned_receipt_in_a_third_language_needs_the_operators_catalogue(baseline, monkeypatch):
     receipt = read_receipt(baseline, "third-language.pdf")
@@ -142,6 +144,7 @@ def test_stored_letter_renders_identically_after_translations_change(baseline, e
     assert pdf.differs_from(render_letter_pdf(record, files[f"schedule.{edition}.csv"], pictures)) is None
 
 
+@pytest.mark.integration
 def test_stored_certificate_renders_identically_after_translations_change(upgraded_app, baseline, request):
     record = db.read(get_full_record, system_actor(datetime.now(UTC)), baseline.manifest["issue"])
     pictures = images.load_record_images(record, upgraded_app.extensions["rensho-house"].files.get)

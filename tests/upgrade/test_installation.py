@@ -91,6 +91,7 @@ def test_letter_of_an_earlier_release_verifies_online(upgraded_app, baseline):
         assert "is genuine" in page.text
 
 
+@pytest.mark.integration
 @only_release_0_1
 def test_pending_work_and_open_vote_are_completed_after_upgrade(upgraded_app, baseline, tmp_path):
     app, manifest = upgraded_app, baseline.manifest
@@ -119,6 +120,7 @@ def test_pending_work_and_open_vote_are_completed_after_upgrade(upgraded_app, ba
         assert "association/certificate.pdf" in bundle.namelist()
 
 
+@pytest.mark.integration
 def test_backup_of_an_earlier_release_restores_into_sqlite(open_app, baseline):
     restore_backup(open_app(), baseline)
     assert_data_intact(open_app(), baseline)  # Restart, to load the restored keys.

@@ -46,6 +46,7 @@ def test_link_to_an_issued_letter_gives_the_same_receipt_after_upgrade(upgraded_
     assert signer.download_file(f"{receipt}.pdf").startswith(b"%PDF-")
 
 
+@pytest.mark.integration
 def test_open_vote_is_signed_by_link_and_issued_with_the_stored_seal_after_upgrade(
     upgraded_app, baseline, api, read_email, tmp_path
 ):
@@ -91,6 +92,7 @@ def test_link_from_an_earlier_round_opens_and_signs_the_current_round_after_upgr
     assert [answer["member_id"] for answer in answers if answer["decision"] == "approve"] == [vote["member"]]
 
 
+@pytest.mark.integration
 def test_replacing_a_signer_after_upgrade_revokes_the_links_of_both_rounds(
     upgraded_app, baseline, read_email
 ):
@@ -105,6 +107,7 @@ def test_replacing_a_signer_after_upgrade_revokes_the_links_of_both_rounds(
     assert vote["text"] in Browser(upgraded_app).open_page(new_link).text
 
 
+@pytest.mark.integration
 def test_draft_is_sent_to_its_saved_signers_after_upgrade(upgraded_app, baseline, api, read_email):
     draft = baseline.manifest["draft"]
     signers = [baseline.manifest["signers"][key] for key in draft["signers"]]

@@ -237,6 +237,7 @@ def union_of(found: Mapping[str, set[str]]) -> set[str]:
     return set().union(*found.values())
 
 
+@pytest.mark.integration
 def test_owner_and_staff_see_exactly_their_permitted_canaries(site: CanarySite) -> None:
     """This is the control: it shows that the crawl can detect a canary."""
     with db.get_database().read.connect() as connection:
@@ -317,6 +318,7 @@ def test_audit_log_leaks_no_works_data(site: CanarySite) -> None:
     assert union_of({text: canaries_in_text(text) for text in contents}) == set()
 
 
+@pytest.mark.integration
 def test_signing_page_shows_submission_number_digest_and_counts(site: CanarySite) -> None:
     params = site.places[-1]
     scope = {name: params[name] for name in ("campaign_id", "member_id")}

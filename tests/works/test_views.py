@@ -256,6 +256,7 @@ def test_no_page_shows_another_members_works(app, scenario):
     assert {uninvited.get(home + path).status_code for path in paths} == {404}
 
 
+@pytest.mark.integration
 def test_works_page_query_count_is_independent_of_list_size(app, scenario):
     client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
 

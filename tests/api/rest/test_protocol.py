@@ -186,6 +186,7 @@ def test_validation_errors_name_the_field_in_the_callers_language(api):
     assert set(api.delete(MEMBERS).allow) == {"GET", "HEAD", "OPTIONS", "POST"}
 
 
+@pytest.mark.integration
 def test_opening_vote_on_outdated_revision_is_rejected(api):
     draft = api.post(operation_path(OPERATIONS["create_draft"]), json={"brief": brief()}).location
     copy, round_ids = api.get(f"{draft}/text").json, list_path_values()["round_id"]

@@ -105,6 +105,7 @@ def test_uploaded_word_file_preview_is_hidden_from_other_members(app, scenario, 
     assert "within ten days" not in other.get(url).text
 
 
+@pytest.mark.integration
 def test_word_file_is_compared_with_revision_it_was_exported_from(app, scenario, revision):
     staff = client_of(app, scenario.staff)
     data = download_and_edit(staff, revision).save()
@@ -123,6 +124,7 @@ def test_unusable_word_upload_is_rejected_with_reason(app, scenario, revision):
     assert upload(staff, revision, b"").status_code == 422
 
 
+@pytest.mark.integration
 def test_discarded_word_upload_creates_nothing_and_is_deleted(app, scenario, revision):
     staff = client_of(app, scenario.staff)
     url = upload(staff, revision, download_and_edit(staff, revision).save()).location

@@ -183,6 +183,7 @@ def test_invalid_answer_is_saved_and_error_is_shown_at_its_field(
     assert get_state(scenario).saved[WizardStep.product].answers["product"]["url"] == "x"
 
 
+@pytest.mark.integration
 def test_stale_step_save_is_rejected_and_shows_both_answers(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     form = fields(staff.get(wizard_url(scenario, "facts")).text)

@@ -70,6 +70,7 @@ def test_provider_lookup_does_not_reveal_whether_account_exists(browser) -> None
     assert text("mina@mizuki.example") == text("nobody@mizuki.example")
 
 
+@pytest.mark.integration
 def test_provider_lookup_is_rate_limited(browser) -> None:
     statuses = {
         browser.client.post(
@@ -227,6 +228,7 @@ def test_invitation_page_omits_sso_if_invitee_cannot_use_it(world, browser, emai
 # --- linked accounts ------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 def test_user_links_and_unlinks_company_account_with_step_up(world) -> None:
     browser = signed_in(world, world.aya)
     page = "/account/company"

@@ -177,6 +177,7 @@ def build_bundle(staff, issue, worker, installation) -> bytes:
     return installation.passing.get(file.digest)
 
 
+@pytest.mark.integration
 def test_member_bundle_has_the_public_edition_and_only_its_own_receipt(reserved, installation):
     scenario, issue = reserved
     worker = app.make_worker(installation)

@@ -168,6 +168,7 @@ def test_sole_member_of_a_required_category_is_warned_and_not_identified(campaig
     assert "music" not in json.dumps({**public, "sections": None})
 
 
+@pytest.mark.integration
 def test_withdrawal_reason_names_no_hidden_member(campaign):
     campaign.vote()
     issue = campaign.issue()

@@ -38,6 +38,7 @@ def list_messages(check, case, **scope):
     return " ".join(finding.message.render("en") for finding in findings)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("title", [PUBLIC, WITHHELD])
 def test_review_warns_only_of_a_title_that_is_not_public(case, title):
     draft_follow_up(case, title)
@@ -51,12 +52,14 @@ def test_withheld_title_blocks_the_issue_if_its_owner_does_not_answer(case):
         issue_with(case, 0)
 
 
+@pytest.mark.integration
 def test_title_that_its_owner_makes_public_stays_usable(case):
     for members in ((1,), (2,)):
         draft_follow_up(case, WITHHELD)
         assert issue_with(case, *members).state == "sealed"
 
 
+@pytest.mark.integration
 def test_public_title_blocks_the_issue_once_its_owner_has_removed_its_name(case):
     draft_follow_up(case, PUBLIC)
     assert issue_with(case, 2).state == "sealed"
@@ -67,6 +70,7 @@ def test_public_title_blocks_the_issue_once_its_owner_has_removed_its_name(case)
         issue_with(case, 2)
 
 
+@pytest.mark.integration
 def test_officer_is_told_of_an_exhibit_that_loses_the_work_of_a_company_that_did_not_sign(case):
     case.add_exhibit(f"A scene from “{WITHHELD}”")
     draft_follow_up(case)

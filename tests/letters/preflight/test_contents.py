@@ -110,6 +110,7 @@ def test_contents_match_the_sealed_editions(installation):
     assert contents.tally.as_json() == record["quorum"]["tally"]
 
 
+@pytest.mark.integration
 def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_path):
     scenario = build_mixed_letter()
     site, lists = Site(small_app(tmp_path / "data"), scenario), f"/campaigns/{scenario.campaign_id}/works"

@@ -52,6 +52,7 @@ def test_promise_in_the_wording_of_an_earlier_release_overrides_the_questionnair
     assert choice == "letter"
 
 
+@pytest.mark.integration
 def test_a_letter_published_without_names_cannot_mention_a_member(portal):
     choose(portal, "letter")
     mention(portal, "Company 0, Inc.")

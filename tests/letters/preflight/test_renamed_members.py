@@ -56,6 +56,7 @@ def test_other_name_of_unnamed_company_is_reported_and_blocks_issue(portal, chan
         portal.reserve()
 
 
+@pytest.mark.integration
 def test_shared_text_may_have_other_names_of_public_signatory_only(portal):
     for index, name in ((ABSENT, OLD), (ABSENT, NEW), (SIGNATORY, "Duinroos Pers"), (SIGNATORY, "Zeeroos")):
         rename(portal, index, name)

@@ -46,6 +46,7 @@ def test_an_unprintable_category_stops_the_vote_and_links_to_the_member(portal):
     portal.open()
 
 
+@pytest.mark.integration
 def test_only_a_letter_with_an_image_gets_the_reminder_that_images_are_not_searched(portal):
     staff, path = portal.scenario.staff, f"/drafts/{portal.scenario.letter_id}/readiness"
     assert "Images are not searched" not in portal.get(staff, path)
@@ -98,6 +99,7 @@ def test_mentioned_member_is_a_warning_until_the_vote_passes_without_its_consent
         portal.reserve()
 
 
+@pytest.mark.integration
 def test_demand_deadline_that_passed_during_the_vote_must_be_accepted_to_issue(portal):
     portal.carry()
     portal.scenario.countersign()
@@ -110,6 +112,7 @@ def test_demand_deadline_that_passed_during_the_vote_must_be_accepted_to_issue(p
     assert portal.reserve(late_staff, accept_overdue=True).reference.endswith("-0001")
 
 
+@pytest.mark.integration
 def test_accepting_an_overdue_demand_does_not_waive_a_withheld_name(portal):
     mention(portal, "Company 2, Inc.")
     portal.open()
@@ -121,6 +124,7 @@ def test_accepting_an_overdue_demand_does_not_waive_a_withheld_name(portal):
     assert count_issues(portal) == 0
 
 
+@pytest.mark.integration
 def test_demand_deadline_that_passed_before_the_vote_is_only_a_warning(portal):
     past = str(portal.scenario.staff.at.date() - timedelta(days=2))
     portal.scenario.publish(change=lambda _code, text: text.replace(DUE, past))

@@ -86,6 +86,7 @@ def test_issued_letter_lists_and_emails_the_supporters_that_have_not_withdrawn(s
     assert {(context["edition"], context["has_signed"]) for context in mail.values()} == {("public", True)}
 
 
+@pytest.mark.integration
 def test_register_reports_a_supporters_withdrawal_and_name_removal(signed):
     issued, actors = signed
     issued.run(letters.publish_issue)
@@ -143,6 +144,7 @@ def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_sc
     assert "no quorum required" in extract_pdf_text(render_certificate_pdf(record))
 
 
+@pytest.mark.integration
 def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
     scenario = open_vote(make_scenario(at=start_of_minute()))
     configure(members_get_addressee_edition=True)

@@ -156,6 +156,7 @@ def test_every_genuine_letter_is_accepted(number):
         assert (without_proof.finding, without_proof.failed) == (VerificationStatus.unknown, ())
 
 
+@pytest.mark.integration
 def test_letter_with_an_image_is_accepted_on_a_machine_whose_zlib_compresses_differently(monkeypatch):
     letter, compress = get_genuine_letters()[2], zlib.compress
     monkeypatch.setattr(zlib, "compress", lambda data, *_: compress(data, 1))

@@ -98,6 +98,7 @@ def add_to_pages(monkeypatch):
     monkeypatch.setattr(PdfCanvas, "put", lambda self, operators: put(self, f"{operators} 0 0 m 99 99 l S"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("outcome", ["passed", "failed"])
 def test_letter_from_another_python_and_zlib_matches_unless_altered(outcome, monkeypatch):
     record, schedule = make_sample_letter()
@@ -126,6 +127,7 @@ def read_receipt():
     return pdf, json.loads(SealedPdf(pdf).embedded_files()[PROOF_ATTACHMENT_NAME])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_genuine", [True, False])
 def test_receipt_from_another_python_and_zlib_verifies_unless_altered(is_genuine, monkeypatch):
     original, proof = read_receipt()
@@ -139,6 +141,7 @@ def test_receipt_from_another_python_and_zlib_verifies_unless_altered(is_genuine
     assert (result.is_valid, result.finished) == (is_genuine, True)
 
 
+@pytest.mark.integration
 def test_receipt_is_not_checked_if_this_installation_draws_differently(monkeypatch):
     pdf, proof = read_receipt()
     add_to_pages(monkeypatch)

@@ -116,6 +116,7 @@ def test_genuine_letter_exits_with_3_if_the_qr_library_changes(layout, tmp_path,
     assert passed == ["signature", "coverage", "docmdp", "log"]
 
 
+@pytest.mark.integration
 def test_changed_rendering_leaves_a_letter_unchecked_but_still_detects_forgeries(app, monkeypatch):
     edition, proof = issue_letter(LAYOUT)
     _, other_proof = issue_letter(OLDEST_LAYOUT)

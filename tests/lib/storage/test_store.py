@@ -148,6 +148,7 @@ def test_file_and_directories_are_synced_before_put_returns(tmp_path, monkeypatc
     assert synced == [str(folder), str(folder.parent)]
 
 
+@pytest.mark.integration
 def test_unreachable_bucket_raises_unavailable_instead_of_not_found():
     backend = s3.open_test_bucket(f"http://127.0.0.1:{s3.free_port()}/none")
     for operation in (

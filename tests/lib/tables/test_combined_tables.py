@@ -53,6 +53,7 @@ def test_sheets_with_the_same_headings_are_read_together():
     assert {"added-sheet", "other-sheets", "repeated-rows"} <= {notice.code for notice in report.notices}
 
 
+@pytest.mark.integration
 def test_signers_are_read_from_several_sheets_and_unknown_sheet_is_rejected():
     header = ["Company", "Name", "Email"]
     data = build_xlsx([header, ["Otter", "Ida", "i@o.example"]], [header, ["Tal", "Bo", "b@t.example"]])
@@ -62,6 +63,7 @@ def test_signers_are_read_from_several_sheets_and_unknown_sheet_is_rejected():
         read_signer_table(data, select("Sheet1/Other"))
 
 
+@pytest.mark.integration
 def test_error_report_of_combined_sheets_marks_the_right_row():
     data = build_xlsx([["Title", "Year"], ["Ash", 2001]], [["Title", "Year"], [None, 2002], ["Elm", 2003]])
     options = ReadOptions("xlsx", "", "Sheet1/Sheet2")

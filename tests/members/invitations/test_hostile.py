@@ -384,6 +384,7 @@ def test_guessing_invitation_tokens_is_rate_limited_with_uniform_responses(app, 
     )  # Other IP addresses are not blocked.
 
 
+@pytest.mark.integration
 def test_opening_valid_invitation_link_is_not_rate_limited(app, staff_client, tmp_path):
     path = invite_on_page(staff_client, tmp_path, make_member())
     client = app.test_client()

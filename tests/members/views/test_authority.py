@@ -107,6 +107,7 @@ def test_authority_is_claimed_questioned_verified_and_withdrawn_on_pages(app, st
     assert "/sign-in" in clerk.where("/account")  # signed out
 
 
+@pytest.mark.integration
 def test_evidence_is_served_as_attachment_to_authorized_users_only(app, staff, company):  # noqa: F811
     member, boss, _clerk, seats = company
     claim_path = post_with_files(
@@ -181,6 +182,7 @@ def _post_verification(browser, claim_path):
     return response.get_data(as_text=True)
 
 
+@pytest.mark.integration
 def test_sole_manager_hands_over_seat_on_page_and_is_signed_out(app, staff, company, tmp_path):  # noqa: F811
     member, boss, _clerk, seats = company
     seat_path = f"/seats/{seats['boss@mizuki.example'].id}"

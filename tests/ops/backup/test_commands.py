@@ -19,6 +19,7 @@ def run_command(data, *arguments: str, typed: str | None = None, **env: str):
         db.set_database(None)
 
 
+@pytest.mark.integration
 def test_restore_command_recreates_the_installation_in_another_folder(tmp_path):
     passphrase, file = tmp_path / "passphrase", tmp_path / "portal.ops.backup"
     passphrase.write_text("three words and some more\n")

@@ -82,6 +82,7 @@ def test_restore_into_an_installation_with_data_is_rejected(backup, installation
     assert db.read(lambda session, _act: log.get_log_size(session), system_now()) == 5
 
 
+@pytest.mark.integration
 def test_keys_in_a_backup_are_encrypted_and_need_the_passphrase_to_restore(
     backup, installation, create_empty_installation
 ):

@@ -71,6 +71,7 @@ def test_files_check_fails_if_the_store_is_not_writable(installation):
     assert list_failing_checks(installation) == ["files"]
 
 
+@pytest.mark.integration
 def test_seal_check_fails_if_the_certificate_expires_before_an_open_vote_ends(installation, make_scenario):  # noqa: F811
     scenario = make_scenario()
     scenario.open()

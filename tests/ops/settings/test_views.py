@@ -150,6 +150,7 @@ def test_smtp_password_is_encrypted_and_never_shown_or_logged(browser):
     assert SECRET not in f"{page}{list_rows()}{get_current(browser)!r}"
 
 
+@pytest.mark.integration
 def test_blank_smtp_password_keeps_the_stored_one_only_for_the_same_account(browser):
     blank = {**ACCOUNT, "smtp_password": ""}
     assert "This field is required" in browser.post("/settings/email", 422, **blank)

@@ -254,6 +254,7 @@ def test_rule_description_hides_other_members_names_from_member(scenario):
 # --- Pages ---
 
 
+@pytest.mark.integration
 def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F811
     from tests.signoffs.scenario import make_submission
 
@@ -312,6 +313,7 @@ def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # 
     site.post(signer, path)
 
 
+@pytest.mark.integration
 def test_abandon_button_discards_letter_with_open_vote(site):  # noqa: F811
     scenario = site.scenario
     page = f"/drafts/{scenario.letter_id}"

@@ -45,6 +45,7 @@ def campaign(tmp_path, database):
         yield Campaign(app)
 
 
+@pytest.mark.integration
 def test_long_works_list_is_searched_through_title_index(campaign, monkeypatch):
     monkeypatch.setattr(title_index, "MAX_UNINDEXED_WORKS", 3)
     campaign.list_works(0, *(f"Zq{n}" for n in range(20)), "Autumn Song", "Starfall Odyssey")
@@ -114,6 +115,7 @@ def test_member_page_queries_do_not_grow_with_number_of_answers(campaign, visibi
     assert after.rows <= before.rows
 
 
+@pytest.mark.integration
 def test_member_is_notified_of_a_title_without_its_volume(campaign, monkeypatch):
     monkeypatch.setattr(title_index, "MAX_UNINDEXED_WORKS", 1)
     campaign.list_works(0, "Ebb (1)", "Autumn Song")

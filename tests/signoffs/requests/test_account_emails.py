@@ -29,6 +29,7 @@ def deliver(app):
     return [mail for mail in read_emails(app.extensions["rensho-settings"].outbox_dir) if mail.to == EMAIL]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("has_account", [False, True])
 def test_only_account_holders_are_sent_to_sign_in_or_reset(app, vote, has_account):
     if has_account:

@@ -103,6 +103,7 @@ def post_with_code(issued, token, fields):
     return client.post(f"/sign/{token}", data=fields | own)
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_changing_signer_or_links_applies_to_every_letter(issued):
     scenario, late = issued.scenario, ask_late(issued)
@@ -123,6 +124,7 @@ def test_changing_signer_or_links_applies_to_every_letter(issued):
     assert find_round(issued.token) == issued.issue.round_id
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_signer_replaced_by_sending_stays_replaced_in_data_of_0_3(issued):
     original = issued.issue.letter_id

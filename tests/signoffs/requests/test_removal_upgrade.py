@@ -91,6 +91,7 @@ def test_upgrade_revokes_a_removed_signers_later_invitation_in_the_case(draft):
     assert select(Invitation.state) == {"accepted", "revoked"}
 
 
+@pytest.mark.integration
 def test_successor_still_takes_over_a_removed_signers_letters(app, make_scenario):
     issued = run_or_restore(issue_letter, app, make_scenario(at=start_of_minute()))
     vote, successor = issued.scenario, "successor@company.example"

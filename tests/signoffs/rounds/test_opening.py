@@ -88,6 +88,7 @@ def test_round_preview_lists_ineligible_invitees_with_reasons(scenario):
     }
 
 
+@pytest.mark.integration
 def test_round_preview_lists_earlier_approvals_that_no_longer_count(scenario):
     scenario.open()
     scenario.sign(0)
@@ -288,6 +289,7 @@ def test_open_vote_page_marks_invalid_rule_field_and_keeps_input(site):  # noqa:
     assert 'name="open"' not in page
 
 
+@pytest.mark.integration
 def test_open_vote_page_rejects_unreachable_rule(site):  # noqa: F811
     page = press(site, site.get(site.scenario.staff, path(site)), do="add rule", rule__new="count")
     page = press(site, page, check="1", **{"rule.2.at_least": "99"})
@@ -296,6 +298,7 @@ def test_open_vote_page_rejects_unreachable_rule(site):  # noqa: F811
     assert "cannot be met" in press(site, page, 409, open="1", **{"rule.2.at_least": "99"})
 
 
+@pytest.mark.integration
 def test_open_vote_page_accepts_json_rule_and_redisplays_invalid_json(site):  # noqa: F811
     start_page = site.get(site.scenario.staff, path(site))
     page = press(

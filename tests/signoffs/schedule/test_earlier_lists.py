@@ -110,6 +110,7 @@ def assert_list_is_hidden(site, email):
     return page
 
 
+@pytest.mark.integration
 def test_new_signer_cannot_read_earlier_list_until_staff_offer_it(site):
     start_next_case(site, OTHER)
     page = assert_list_is_hidden(site, OTHER)
@@ -141,6 +142,7 @@ def test_only_current_signer_of_a_standard_case_reads_its_list(site, role):
     assert_list_is_hidden(site, email)
 
 
+@pytest.mark.integration
 def test_signing_without_list_is_chosen_once(site):
     start_next_case(site)
     page = reach_choice(site)
@@ -188,6 +190,7 @@ def test_reopened_or_returned_list_is_not_offered(site, is_returned):
     assert db.read(find_earlier_list, site.member(0), **elsewhere) is None
 
 
+@pytest.mark.integration
 def test_staff_upload_is_previewed_and_shown_before_signing(site):
     start_next_case(site)
     page = open_staff_page(site)
@@ -286,6 +289,7 @@ def test_inherited_limit_is_shown_each_time_and_lifted_with_one_choice(site):
     assert find_offer(site).limit == "public"
 
 
+@pytest.mark.integration
 def test_unsubmitted_list_is_replaced_only_on_request(site):
     start_next_case(site)
     stale = reach_choice(site)
@@ -307,6 +311,7 @@ def upload(page, table):
     return page.press("Upload", file=(io.BytesIO(table.encode()), "works.csv"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("by_staff", [False, True])
 def test_restriction_follows_a_fresh_upload_in_the_next_case(site, by_staff):
     start_next_case(site)
@@ -334,6 +339,7 @@ def test_only_an_explicit_listing_lifts_a_restriction_on_upload(site):
         assert [row.consent for row in compared.pairs.works] == consents, table
 
 
+@pytest.mark.integration
 def test_upload_over_a_reused_draft_keeps_its_limit(site):
     site.scenario.sign(0, consents=CONSENTS | {"listing": "addressee"})
     start_next_case(site)
@@ -343,6 +349,7 @@ def test_upload_over_a_reused_draft_keeps_its_limit(site):
     assert list_signed_works(site) == {"Moon": "addressee", "Sun": "addressee"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("listing", "expected"), [("", "withheld"), ("public", "public")])
 def test_restriction_follows_a_manually_added_work(site, listing, expected):
     start_next_case(site)

@@ -149,6 +149,7 @@ def test_later_works_list_can_only_restrict_signed_list(scenario, schedule):
     assert listed == [(OLD.title, "withheld", {}, None), (NEW.title, "addressee", {}, 2020)]
 
 
+@pytest.mark.integration
 def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, scenario):
     submit(scenario, 2, OLD, SECRET)
     send_for_signature(scenario)
@@ -186,6 +187,7 @@ def test_resubmitting_identical_works_list_sends_no_request_to_sign_again(scenar
     assert not list_mail("signoffs/works_replaced")
 
 
+@pytest.mark.integration
 def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, scenario, schedule):
     submit(scenario, 0, OLD, SECRET)
     scenario.open(TWO_WORKS)

@@ -124,6 +124,7 @@ def test_signer_confirms_wider_choice_in_prepared_answer(site, round_id):
     assert page.value("naming") == get_answer(site, round_id).consents.naming == "unnamed"
 
 
+@pytest.mark.integration
 def test_offline_answer_form_shows_staff_the_earlier_choice(site, round_id):
     site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": "unnamed"})
     client = site.client(site.scenario.staff)
@@ -131,6 +132,7 @@ def test_offline_answer_form_shows_staff_the_earlier_choice(site, round_id):
     assert "The company’s earlier choice Name disclosure Do not name us" in page.text
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_voided_approval_does_not_widen_earlier_naming_choice(site, round_id):
     for naming in ("unnamed", "public"):
@@ -141,6 +143,7 @@ def test_voided_approval_does_not_widen_earlier_naming_choice(site, round_id):
     assert sign(open_link(site)).value("naming") == "unnamed"
 
 
+@pytest.mark.integration
 def test_declining_asks_for_reason_but_not_job_title_or_works_list(site, round_id):
     request_signer(site, round_id)
     submit_list(site, round_id)
@@ -214,6 +217,7 @@ def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
     assert in_session.press("Comment on the letter").status == 200
 
 
+@pytest.mark.integration
 def test_withheld_list_stays_withheld_when_naming_is_widened_on_confirmation(site, round_id):
     request_signer(site, round_id)
     submit_list(site, round_id)

@@ -23,6 +23,7 @@ def test_former_countersigning_page_redirects_to_status(site, status):  # noqa: 
     assert client.get(f"/rounds/{'0' * 32}/countersign").status_code == 404
 
 
+@pytest.mark.integration
 def test_first_officer_returns_to_status_and_second_sees_the_countersignature(site, status):  # noqa: F811
     first, second = site.scenario.officers
     assert site.post(first, f"{status}/issue", page=status).location == status

@@ -28,6 +28,7 @@ def press_primary(page, **typed):
     return page.press(page.html.xpath("//main//button[@class='btn']")[0].text_content().strip(), **typed)
 
 
+@pytest.mark.integration
 def test_input_survives_upload_and_is_discarded_once_sent(site, round_id, link):
     page = link.press("Upload your works list", **TYPED).press("Send a new code").enter_code("Continue")
     page = press_primary(page, file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
@@ -63,6 +64,7 @@ def test_input_survives_change_of_language_and_is_not_sent(site, round_id, link)
     assert (page.value("title"), get_answer(site, round_id)) == ("Chair", None)
 
 
+@pytest.mark.integration
 def test_detour_does_not_widen_earlier_choice(site, link):
     sign(link, **TYPED)
     assert read_input(start_session(open_link(site))) == TYPED

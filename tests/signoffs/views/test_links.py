@@ -150,6 +150,7 @@ def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
     assert comments.status_code == 200
 
 
+@pytest.mark.integration
 def test_link_at_strict_leads_to_account_setup_instead_of_code(site):
     signer = request_signer(site, open_vote(site))
     page = signer.client.get(signer.path).text

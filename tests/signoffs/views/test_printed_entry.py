@@ -124,6 +124,7 @@ def test_signoff_is_rejected_if_logo_changed_since_display(site):
     assert get_answer(site, round_id).printed_entry == {}
 
 
+@pytest.mark.integration
 def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
     upload_logo(site, 0, "red")
     path, owner, other = f"/members/{site.scenario.member_ids[0]}/logo", site.member(0), site.member(1)

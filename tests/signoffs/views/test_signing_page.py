@@ -35,6 +35,7 @@ def upload(site, round_id, text="Title\nCloud Station\nPaper Moon"):
     return hidden_fields(site.get(signatory, preview.location))
 
 
+@pytest.mark.integration
 def test_first_signature_needs_a_naming_choice_and_page_keeps_last_choice(site):
     round_id, signatory = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
@@ -75,6 +76,7 @@ def test_invited_member_reads_without_joining_and_joins_by_signing(site):
     assert has_joined(site)
 
 
+@pytest.mark.integration
 def test_invited_member_can_open_comment_page_from_signing_page(site):
     round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)

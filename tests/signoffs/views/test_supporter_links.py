@@ -106,6 +106,7 @@ def test_supporter_withdraws_with_a_code_although_members_need_a_second_factor(s
     assert list_supporters(site.scenario) == ()
 
 
+@pytest.mark.integration
 def test_supporter_signs_revision_despite_two_person_rule_and_keeps_naming(site, supporter):
     scenario = site.scenario
     scenario.publish(NOTE, lambda _code, text: text.replace("Yet in response", "In response", 1))

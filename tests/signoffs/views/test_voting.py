@@ -198,6 +198,7 @@ def test_reservation_withdrawal_return_and_cancellation_work_through_pages(site)
     site.get(site.member(0), f"/rounds/{next_id}/sign")
 
 
+@pytest.mark.integration
 def test_signing_page_prompts_for_step_up_when_proof_is_stale(site):
     round_id, signatory = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
@@ -212,6 +213,7 @@ def test_signing_page_prompts_for_step_up_when_proof_is_stale(site):
     )
 
 
+@pytest.mark.integration
 def test_member_cannot_access_other_members_receipt_or_countersign_page(site):
     round_id = open_vote(site)
     receipt = site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN).location

@@ -426,6 +426,7 @@ def count_statements(client, url: str) -> int:
     return len(count)
 
 
+@pytest.mark.integration
 def test_query_count_of_table_pages_is_independent_of_row_count(app, staff):
     campaign = db.run(
         campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}

@@ -632,6 +632,7 @@ CANARY = replace(
 )
 
 
+@pytest.mark.integration
 def test_claim_pages_reveal_nothing_about_the_other_member(app):
     scenario = make_works_scenario()
     scenario.submit_works(scenario.one, replace(MIST, title_en=""), ROCKET)

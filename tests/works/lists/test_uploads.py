@@ -157,6 +157,7 @@ CSV_WITH_ERRORS = (
 )
 
 
+@pytest.mark.integration
 def test_invalid_rows_block_submission_until_fixed_or_removed(member):
     member.upload(CSV_WITH_ERRORS.encode())
     member.post_preview("/confirm", do="replace")
@@ -314,6 +315,7 @@ def test_removing_invalid_rows_can_be_undone(member):
     assert invalid_row.cells[WorkField.published] == "20x1"
 
 
+@pytest.mark.integration
 def test_error_report_is_the_uploaded_file_with_problems_column(member):
     member.upload(CSV_WITH_ERRORS.encode("cp932"))
     response = member.client.get(f"{member.home}/remarks")

@@ -387,6 +387,7 @@ def test_list_changes_are_visible_only_to_those_who_may_read_the_list(scenario):
         db.read(works.get_list_changes, scenario.other, **scope, submission_id=second.id)
 
 
+@pytest.mark.integration
 def test_long_lists_are_compared_by_the_worker(app, web_scenario):
     rows = [WorkRow(f"Work {number}", kind=WorkKind.tv, published="2001") for number in range(2_001)]
     first = web_scenario.submit_works(web_scenario.one, *rows)
