@@ -87,11 +87,11 @@ def describe_receipt_answer(receipt: Mapping[str, Any], language: str) -> list[t
     lines = [
         (msg("Answer"), ANSWER_LABELS[act["decision"]].render(language)),
         (msg("Answered by"), str(person["name"])),
-        (msg("Answered at"), _format_time(at, language)),
+        (msg("Answered at"), _format_time(recorded["said_at"] if recorded else at, language)),
     ]
     if recorded:
-        staff = [recorded[part]["person"]["name"] for part in ("entered", "confirmed")]
-        lines.append((msg("Recorded by staff"), ", ".join(staff)))
+        staff = dict.fromkeys(recorded[part]["person"]["name"] for part in ("entered", "confirmed"))
+        lines.append((msg("Recorded by staff"), f"{', '.join(staff)} {_format_time(at, language)}"))
     if printed := format_printed_person(act):
         declared = msg(
             "%(person)s (declared by %(actor)s, not verified)", person=printed, actor=person["name"]

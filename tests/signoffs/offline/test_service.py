@@ -33,7 +33,7 @@ from portal.signoffs.offline.queries import (
 )
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
-from portal.signoffs.receipts.labels import summarize_receipt
+from portal.signoffs.receipts.labels import describe_receipt_answer, summarize_receipt
 from portal.signoffs.schedule.earlier_lists import provide_list
 from portal.signoffs.schedule.entries import list_entries
 from portal.works.fields.work import WorkRow
@@ -82,7 +82,11 @@ def test_offline_answer_counts_only_after_second_person_confirms(voting):
     assert recorded["files"] == [digest_bytes(PDF)]
     summary = {str(label): text for label, text in summarize_receipt(receipt.document, "en")}
     assert summary["Answered by"] == "Hanako Yamada"
-    assert summary["Recorded by staff"] == "First, Second"
+    assert summary["Recorded by staff"].startswith("First, Second ")
+    earlier = {**recorded, "said_at": "2020-01-04T01:00:00+00:00", "confirmed": recorded["entered"]}
+    rows = describe_receipt_answer({"act": {**receipt.document["act"], "recorded": earlier}}, "en")
+    summary = {str(label): text for label, text in rows}
+    assert ("2020" in summary["Answered at"], summary["Recorded by staff"].count("First")) == (True, 1)
     # Consents that were not given default to the narrowest choice.
     consents = signoff.consents
     assert (consents.naming, consents.listing, consents.corrections) == ("unnamed", "withheld", False)
