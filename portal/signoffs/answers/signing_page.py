@@ -18,7 +18,7 @@ from portal.drafting import service as drafting
 from portal.drafting.text import redline
 from portal.drafting.text.document import Document
 from portal.members import service as members
-from portal.members.names import describe_list_position
+from portal.members.names import describe_list_position, is_sortable
 from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry, wants_latin_name
@@ -59,7 +59,7 @@ class CompanyData:
     submission: works.SubmissionView | None
     listed: tuple[tuple[LazyMessage, int], ...]
     context: SignoffPageContext
-    position: LazyMessage
+    position: LazyMessage | None
     behalf: Mapping[str, str]
     latin_name: str = ""
     marked: Sequence[str] = ()
@@ -143,6 +143,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     listed = count_listed_works(counts, {}, view.frame["addressee"])
     entry = build_own_entry(session, act, frame=view.frame)
     latest = None if is_open else service.find_letter_ballot(session, act, letter_id=view.letter_id)
+    order = view.frame["order"]
     may_answer = act.may(Permission.signoff_place) or act.may(Permission.answer_prepare)
     return SigningPage(
         round=view,
@@ -164,7 +165,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in listed.items()),
             counts=counts,
             context=context,
-            position=describe_list_position(line, view.frame["order"]),
+            position=describe_list_position(line, order) if is_sortable(line, order) else None,
             behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),
             latin_name=get_last_latin_name(session, view.letter_id, line.member_id, entry.signer),
             printed_person=get_last_printed_person(session, view.letter_id, line.member_id),
