@@ -62,6 +62,7 @@ def edit(letter_id: str) -> ResponseReturnValue:
     """Edit all languages side by side, with autosave and merging. A file can replace the text."""
     act = current_actor()
     view = db.read(service.get_letter, act, letter_id=letter_id)
+    service.require_editable_text(view)
     other_editors = db.run(working_copy.record_presence, act, letter_id=letter_id)
     if is_polling_request():
         return render_template("drafting/beside.html", letter=view, other_editors=other_editors)

@@ -61,7 +61,10 @@ def check_disclosure(
     reported = set()
     supporter_ids = {supporter["member"] for supporter in list_supporters(full)}
     mentions = find_disclosures(full, works, hide_all=not is_final)
-    if is_final and "supplements" not in full:
+    if "supplements" in full:
+        yield from _check_supplement_omissions(full)
+        mentions = tuple(mention for mention in mentions if mention.exhibit is None)
+    elif is_final:
         explained = {(edition, number) for edition, numbers in hidden.items() for number in numbers}
         yield from _check_omissions(full, explained.union((one.edition, one.exhibit) for one in mentions))
     for mention in mentions:
@@ -71,13 +74,10 @@ def check_disclosure(
         ):
             reported.add(key)
             message = mention.message if is_final else _describe_risk(mention)
-            if (
-                is_final
-                and mention.effect is Effect.blocks
-                and supporter_ids.intersection(mention.member_ids)
-            ):
+            is_blocking = is_final and mention.effect is Effect.blocks
+            if is_blocking and not mention.is_supplement and supporter_ids.intersection(mention.member_ids):
                 message = msg("%(problem)s Alternatively, void the supporter’s signature.", problem=message)
-            yield Finding("mention", message, is_final and mention.effect is Effect.blocks, get_fix(mention))
+            yield Finding("mention", message, is_blocking, get_fix(mention))
 
 
 def _check_omissions(
@@ -103,6 +103,17 @@ def _check_omissions(
                 yield Finding("mention", message, fix="exhibit")
 
 
+def _check_supplement_omissions(full: Mapping[str, Any]) -> Iterator[Finding]:
+    redacted = full.get("redacted", {})
+    if numbers := {number for edition in list_editions(full) for number, _field in redacted.get(edition, ())}:
+        message = msg(
+            "One or both editions omit all or part of these exhibits: %(numbers)s. A supplement omits "
+            "whatever its letter does, even if the company concerned signs now.",
+            numbers=", ".join(map(str, sorted(numbers))),
+        )
+        yield Finding("mention", message)
+
+
 def check_images(full: Mapping[str, Any]) -> Iterator[Finding]:
     """Remind staff that `check_disclosure` cannot read an image in the body."""
     if any("image" in block for block in iter_blocks(full)):
@@ -114,8 +125,8 @@ def check_images(full: Mapping[str, Any]) -> Iterator[Finding]:
 
 
 def get_fix(found: Disclosure) -> str:
-    """Return the page on which the mention can be removed."""
-    return _FIXES.get(found.part, "text")
+    """Return the page on which the mention can be removed. Nothing in a supplement can be edited."""
+    return "" if found.is_supplement else _FIXES.get(found.part, "text")
 
 
 def _describe_risk(mention: Disclosure) -> LazyMessage:

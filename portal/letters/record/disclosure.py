@@ -42,6 +42,7 @@ class Disclosure:
     language: str | None = None
     exhibit: int | None = None
     field: str | None = None
+    is_supplement: bool = False
 
     @property
     def message(self) -> LazyMessage:
@@ -60,6 +61,12 @@ class Disclosure:
             return msg(
                 "The letter appears to mention %(name)s, a name that is withheld from %(edition)s. "
                 "Check this text: “%(passage)s”",
+                **params,
+            )
+        if self.is_supplement:
+            return msg(
+                "%(name)s is withheld from %(edition)s, but appears in this text: “%(passage)s”. A "
+                "supplement’s text cannot change. Unless the company gives its consent, void its signature.",
                 **params,
             )
         if self.kind is TermKind.company:
@@ -116,6 +123,7 @@ def _iter_disclosures(
 
     def build(part: str, mention: Mention, effect: Effect, **place: Any) -> Disclosure:
         member_ids = tuple(dict.fromkeys(owners[mention.kind, mention.term]))
+        place["is_supplement"] = "supplements" in full
         return Disclosure(
             edition, part, mention.kind, mention.term, mention.passage, effect, member_ids, **place
         )

@@ -1,15 +1,21 @@
 """A title that its owner withheld stays out of the case's later letters, even if the owner does not sign."""
 
+from datetime import UTC, datetime
+
 import pytest
 
 from portal import db
 from portal.core.errors import Conflict
 from portal.letters import supplements
+from portal.letters.issuance.snapshot import reject_hidden_names
 from portal.letters.preflight.service import check_draft, check_round
 from portal.signoffs import service as signoffs
-from tests.support.disclosure import Campaign
+from portal.signoffs.voiding.service import void_approval
+from tests.application.small_app import client_of
+from tests.support.disclosure import HIDDEN, Campaign
 
 PUBLIC, WITHHELD = "Harbour Lights", "Starfall Odyssey"
+WARNING = "without the necessary consent"
 
 
 @pytest.fixture
@@ -68,6 +74,57 @@ def test_public_title_blocks_the_issue_once_its_owner_has_removed_its_name(case)
     draft_follow_up(case)
     with pytest.raises(Conflict, match=f"“{PUBLIC}” cannot be listed"):
         issue_with(case, 2)
+
+
+@pytest.mark.integration
+def test_status_warns_during_signing_until_the_owner_of_a_withheld_title_consents(case):
+    draft_follow_up(case, PUBLIC)
+    case.open("1")
+    assert WARNING not in case.read(case.staff)
+    owner = case.scenario.signatories[case.scenario.member_ids[0]]
+    db.run(supplements.withdraw_name, owner, issue_id=case.letter.id)
+    page = case.read(case.staff)
+    assert (WARNING in page, page.count("has not signed yet:")) == (True, 1)
+    case.scenario.sign(0, consents=HIDDEN)
+    assert case.read(case.staff).count("answered without giving consent:") == 1
+    case.scenario.sign(0, at=datetime.now(UTC))
+    assert WARNING not in case.read(case.staff)
+
+
+@pytest.mark.integration
+def test_late_signer_that_withholds_a_title_in_the_text_is_voided_so_that_others_can_be_added(app):
+    case = Campaign(app)
+    scenario = case.scenario
+    case.list_works(1, WITHHELD)
+    case.add_sentence(f"One example is “{WITHHELD}”.")
+    case.add_exhibit(f"A scene from “{WITHHELD}”")
+    case.open("1")
+    scenario.sign(0)
+    scenario.letter_id = db.run(supplements.start_supplement, case.staff, issue_id=case.issue().id)
+    case.open("1")
+    assert "so this text cannot change" in case.read_as(1)
+    hidden = scenario.sign(1, consents=HIDDEN)
+    scenario.sign(2)
+    page = case.read(case.staff)
+    assert "void its signature so that the others can be added" in page
+    assert "Edit draft" not in page
+    messages = list_messages(check_round, case, round_id=scenario.round.id)
+    assert "omit all or part of these exhibits: 5." in messages
+    assert "Any edition that withholds" not in messages
+    with pytest.raises(Conflict, match="Unless the company gives its consent, void its signature"):
+        reject_hidden_names(*case.build_record())
+    assert client_of(app, case.staff).get(f"/drafts/{scenario.letter_id}/edit").status_code == 409
+    db.run(
+        void_approval, case.staff, round_id=scenario.round.id, signoff_id=hidden.signoff.id, reason="Asked"
+    )
+    assert case.issue().state == "sealed"
+
+
+def test_about_signing_shows_a_listed_name_only_to_a_named_signatory(case):
+    pages = [case.read_as(member) for member in range(3)]
+    assert ["Position in signatory list" in page for page in pages] == [True, False, False]
+    assert ["Your company’s name in the letter" in page for page in pages] == [True, True, False]
+    assert "Counted but not named" in pages[1].partition("About signing")[2]
 
 
 @pytest.mark.integration
