@@ -9,6 +9,8 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict
+from portal.correspondence.escalation.documents import render_document_text
+from portal.correspondence.escalation.service import build_escalation_draft
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
@@ -227,6 +229,8 @@ def test_addition_is_published_with_the_letter_and_shown_as_part_of_it(issued, i
     assert "Company 2" in get_text(page.get_element_by_id("signatories")).partition("Added on")[2]
     listed = db.read(lambda session, _act: letters.list_current_letters(session), issued.scenario.staff)
     assert [(letter.reference, letter.total) for letter in listed] == [(issued.issue.reference, 3)]
+    draft = issued.run(build_escalation_draft, purpose="regulator", today=issued.scenario.staff.at.date())
+    assert f"Supplement {context['reference']} (public edition)" in render_document_text(draft, "en")
 
 
 @pytest.mark.integration

@@ -152,10 +152,13 @@ def build_regulator_letter(case: EscalationCase) -> Document:
         msg("Dear Sir or Madam,"),
         msg("We write to bring the conduct of %(addressee)s to your attention.", **case.placeholders),
     ]
-    enclosures = [
-        msg("Letter %(reference)s of %(day)s (public edition)", **letter.placeholders)
-        for letter in case.letters or [case]
-    ]
+    enclosures = []
+    for letter in case.letters or [case]:
+        enclosures.append(msg("Letter %(reference)s of %(day)s (public edition)", **letter.placeholders))
+        enclosures += [
+            msg("Supplement %(reference)s (public edition)", reference=reference)
+            for reference in letter.sequel.active_supplements
+        ]
     parts = [
         (_UNTITLED, head),
         (msg("Our request"), request),
