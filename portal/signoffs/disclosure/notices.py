@@ -31,6 +31,7 @@ from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
 from portal.signoffs.rounds.frame import redact_frame
 from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.schedule.snapshots import build_round_schedule, get_signed_submissions
 from portal.works import service as works
 
 MAX_PASSAGES: Final = 5
@@ -138,23 +139,15 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
     approvals = narrow_signatures(session, view, approvals)
     names: dict[str, RollLine] = {}
     visible_names = list_party_names(view.frame)
-    hidden: dict[str, RollLine] = {}
     for line in roll:
-        approval = approvals.get(line.member_id)
-        if approval and approval.consents and approval.consents.naming is Naming.public:
+        if _is_named_publicly(approvals.get(line.member_id)):
             visible_names += _list_names(line)
         else:
             names |= dict.fromkeys(known_names[line.member_id], line)
-            hidden[line.member_id] = line
-    titles = {title: hidden[key] for key, title in offered if key in hidden}
-    visible_titles: list[str] = []
-    for line in roll:
-        if (approval := approvals.get(line.member_id)) and approval.submission_id:
-            for title, is_public in mentioned[approval.submission_id]:
-                if is_public and _lists_publicly(approval):
-                    visible_titles.append(title)
-                else:
-                    titles[title] = line
+    owner_ids, visible_titles = _split_titles(session, view, approvals, mentioned)
+    owner_ids |= {title: key for key, title in offered if not _is_named_publicly(approvals[key])}
+    lines = {line.member_id: line for line in roll}
+    titles = {title: lines[key] for title, key in owner_ids.items()}
     matcher = Matcher(names, titles, visible_names=visible_names, visible_titles=visible_titles)
     mentions = [mention for mention in _search_text(session, view, matcher) if mention.is_certain]
     results: dict[tuple[str, TermKind], NamedMember] = {}
@@ -164,6 +157,39 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
         has_answered = answer is not None and answer.vote_choice not in (None, VoteChoice.reserve)
         results.setdefault((line.member_id, mention.kind), NamedMember(line.names, mention, has_answered))
     return tuple(results.values())
+
+
+def _split_titles(
+    session: Session,
+    view: RoundView,
+    approvals: Mapping[str, SignoffView],
+    mentioned: Mapping[str, Sequence[tuple[str, bool]]],
+) -> tuple[dict[str, str], list[str]]:
+    """Return the ID of the member that withholds each *mentioned* title, and the titles that are public."""
+    withheld, visible = {}, []
+    for member_id, approval in approvals.items():
+        for title, is_public in mentioned[approval.submission_id] if approval.submission_id else ():
+            if is_public and _lists_publicly(approval):
+                visible.append(title)
+            else:
+                withheld[title] = member_id
+    if set(map(fold, withheld)).isdisjoint(map(fold, visible)):
+        return withheld, visible
+    # Only the schedule, which is slow to build, tells a joint work from two works with one title.
+    signed = get_signed_submissions(approvals.values())
+    return withheld, [
+        title
+        for row in build_round_schedule(session, view.id, view.campaign_id, signed)
+        if row.consent is works.WorkListing.public
+        and all(_lists_publicly(approvals[key]) for key in row.owners)
+        for title in (row.title, *row.titles.values())
+    ]
+
+
+def _is_named_publicly(approval: SignoffView | None) -> bool:
+    return (
+        approval is not None and approval.consents is not None and approval.consents.naming is Naming.public
+    )
 
 
 def _lists_publicly(approval: SignoffView) -> bool:

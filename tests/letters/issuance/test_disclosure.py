@@ -15,8 +15,10 @@ from portal.letters.preflight.disclosure import check_disclosure
 from portal.letters.record.editions import _PRIVATE_KEYS
 from portal.letters.record.omissions import add_omissions
 from portal.rehearsal.scenario import submit_works_file
+from portal.signoffs import service as signoffs
 from portal.signoffs.consents import Naming
 from portal.works import service as works
+from portal.works.claim_rules import ClaimAnswer
 from tests.application.small_app import small_app
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS
@@ -151,6 +153,24 @@ def test_co_owner_cannot_tell_an_unnamed_partner_from_one_that_declined(campaign
     for edition in campaign.issue().editions:
         schedule = campaign.installation.files.get(edition.schedule_digest).decode()
         assert [word for word in ("Harbour", "Starfall", "Autumn") if word in schedule] == ["Harbour"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_joint", [True, False])
+def test_status_warns_of_a_quoted_title_exactly_if_it_would_block_the_issue(campaign, is_joint):
+    for n in (0, 1):
+        campaign.list_works(n, "Starfall Odyssey")
+    for n, member_id in enumerate(campaign.scenario.member_ids[:2]):
+        scope = {"campaign_id": campaign.scenario.campaign_id, "member_id": member_id}
+        keys = [claim.key for claim in db.read(works.list_own_claims, campaign.manager(n), **scope)]
+        answer = ClaimAnswer(ours=True, is_different=not is_joint)
+        db.run(works.answer_claims, campaign.manager(n), **scope, keys=keys, answer=answer)
+    campaign.add_sentence("One example is “Starfall Odyssey”.")
+    campaign.vote()
+    assert ("answered without giving consent" in campaign.read(campaign.staff)) == is_joint
+    db.run(signoffs.close_round, campaign.staff, round_id=campaign.scenario.round.id)
+    page = campaign.read(campaign.scenario.officers[0])
+    assert ("The letter cannot be issued yet" in page, "Ready for your" in page) == (is_joint, not is_joint)
 
 
 def test_sole_member_of_a_required_category_is_warned_and_not_identified(campaign):
