@@ -41,7 +41,7 @@ from portal.letters.record.omissions import omit_exhibit_urls
 from portal.letters.record.supporters import list_supporters
 from portal.letters.register import queries
 from portal.letters.register.case_names import list_sealed_ids
-from portal.letters.register.public_text import find_withheld
+from portal.letters.register.public_text import iter_withheld
 from portal.lib.company_names import get_base_key
 from portal.members import service as members
 from portal.members.aliases import map_aliases
@@ -190,9 +190,9 @@ def check_planned_letter(
 def _check_case_secrets(session: Session, planned: PlannedLetter) -> Iterator[Finding]:
     """Warn before a later letter shows its signers a name or title that the sealed letters withhold."""
     campaign_id = planned.letter.campaign_id
-    if list_sealed_ids(session, campaign_id) and (
-        term := find_withheld(session, campaign_id, planned.document.as_json(), is_new=True)
-    ):
+    if not list_sealed_ids(session, campaign_id):
+        return
+    for term in dict.fromkeys(iter_withheld(session, campaign_id, planned.document.as_json(), is_new=True)):
         message = msg(
             "The letter mentions %(name)s, which is not public in this case. Every company that you ask will "
             "read it. If a company withheld it earlier, that company must now sign and make it public.",

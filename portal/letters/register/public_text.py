@@ -8,7 +8,7 @@ Companies that declined or never answered count too, so a hidden text does not t
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any
 
@@ -44,9 +44,16 @@ def find_withheld(
     Show the result only to staff. In a text that *is_new*, only a certain mention counts. A stored one is
     searched once the case has a sealed letter; until then it belongs to the draft, which all signers share.
     """
+    return next(iter_withheld(session, campaign_id, value, reader_id, is_new=is_new), None)
+
+
+def iter_withheld(
+    session: Session, campaign_id: str, value: Any, reader_id: str | None = None, *, is_new: bool = False
+) -> Iterator[str]:
+    """Yield every term that `find_withheld` could return, once for each mention."""
     sealed_ids = case_names.list_sealed_ids(session, campaign_id) if value else ()
     if not value or not (is_new or sealed_ids):
-        return None
+        return
     matcher, owners = _load_index(session, campaign_id, sealed_ids)
     work = value.get("work") if isinstance(value, Mapping) else None
     for mention in (*matcher.find(value), *matcher.find(work, is_title=True)):
@@ -56,8 +63,7 @@ def find_withheld(
             (reader_id in owner_ids or not mention.is_certain) if is_new else owner_ids == {reader_id}
         )
         if not is_allowed:
-            return mention.term
-    return None
+            yield mention.term
 
 
 def check_public_text(session: Session, row: Issue, text: str) -> LazyMessage | None:
