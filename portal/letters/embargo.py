@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Final
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -14,7 +15,7 @@ from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.letters import service
 from portal.letters.models import Embargo, Issue, IssueState
@@ -24,9 +25,7 @@ from portal.letters.preflight.publication import (
     require_publication_confirmed,
 )
 from portal.letters.press_text import PressText, save_press_text
-from portal.letters.record.supporters import list_all_named
-from portal.signoffs import emails
-from portal.signoffs.service import get_round_unchecked
+from portal.letters.register import emails
 
 PUBLISH_JOB: Final = "letters.publish"
 """The job kind that publishes a letter when its embargo ends."""
@@ -77,15 +76,37 @@ def _publish_if_due(session: Session, act: Actor, *, issue_id: str) -> None:
     until = service.get_embargo_end(session, issue_id)
     if until is None or until > act.at:
         return
-    confirmed_at = log.find_entry_time(session, "letters:embargo:set", issue_id) or row.reserved_at
+    if not _hold_if_narrowed(session, act, row):
+        service.publish_issue(session, act, issue_id=issue_id, confirmed=True)  # Confirmed in set_embargo.
+
+
+def list_embargoed_ids(session: Session) -> list[str]:
+    """Return the IDs of the letters that are scheduled for publication. The caller checks access."""
+    return list(session.scalars(sa.select(Issue.id).join(Embargo).where(Issue.state == IssueState.sealed)))
+
+
+def check_embargoes(act: Actor) -> None:
+    """Cancel each embargo that would publish something withheld, while staff can still tell the press."""
+    for issue_id in db.fetch(list_embargoed_ids):
+        db.run(_check_embargo, act, issue_id=issue_id)
+
+
+def _check_embargo(session: Session, act: Actor, *, issue_id: str) -> None:
+    row = db.lock_row(session, Issue, issue_id)
+    if service.get_embargo_end(session, issue_id) is not None:
+        _hold_if_narrowed(session, act, row)
+
+
+def _hold_if_narrowed(session: Session, act: Actor, row: Issue) -> bool:
+    confirmed_at = log.find_entry_time(session, "letters:embargo:set", row.id) or row.reserved_at
     if entries := list_narrowed_entries(session, row, confirmed_at):
         hold_publication(session, act, row, entries[0]["member"], is_elsewhere=True)
-    elif numbers := _list_exhibits_narrowed_since(session, row, confirmed_at):
-        cancel_embargo(session, act, issue_id=issue_id)
+        return True
+    if numbers := _list_exhibits_narrowed_since(session, row, confirmed_at):
+        cancel_embargo(session, act, issue_id=row.id)
         context = {"numbers": ", ".join(map(str, numbers))}
-        _notify_managers(session, act, row, template="letters/exhibit_withheld", context=context)
-    else:
-        service.publish_issue(session, act, issue_id=issue_id, confirmed=True)  # Confirmed in set_embargo.
+        emails.notify_managers(session, act, row, template="letters/exhibit_withheld", context=context)
+    return bool(numbers)
 
 
 def _list_exhibits_narrowed_since(session: Session, row: Issue, since: datetime) -> list[int]:
@@ -108,27 +129,8 @@ def hold_publication(
     """
     was_scheduled = service.get_embargo_end(session, row.id) is not None
     cancel_embargo(session, system_actor(act.at), issue_id=row.id)
-    names = next(entry["names"] for entry in list_all_named(row.record) if entry["member"] == member_id)
-    context = {
-        "who": dict(names),
-        "reference": row.reference,
-        "was_scheduled": was_scheduled,
-        "is_elsewhere": is_elsewhere,
-    }
-    _notify_managers(session, act, row, template="letters/name_removed", context=context)
-
-
-def _notify_managers(
-    session: Session, act: Actor, row: Issue, *, template: str, context: Mapping[str, Any]
-) -> None:
-    emails.notify_staff(
-        session,
-        act,
-        template=template,
-        round_=get_round_unchecked(session, row.round_id),
-        roles=(Role.case_manager,),
-        about=new_id(),
-        context=context,
+    emails.notify_name_withheld(
+        session, act, row, member_id, was_scheduled=was_scheduled, is_elsewhere=is_elsewhere
     )
 
 

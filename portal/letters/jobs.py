@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from datetime import timedelta
 from typing import Any
 
 from portal import db
@@ -34,6 +35,13 @@ def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
     jobs.add_handler(Lane.slow, archive.ARCHIVE_JOB, add_archival_copy, retry_forever=True)
     jobs.add_handler(Lane.slow, embargo.PUBLISH_JOB, embargo.run_publish_job)
     jobs.add_handler(Lane.slow, CARRY_OVER_JOB, carry_over)
+    jobs.add_periodic(
+        Lane.slow,
+        "letters.check_embargoes",
+        every=timedelta(minutes=5),
+        run=embargo.check_embargoes,
+        due=lambda _act: bool(db.fetch(embargo.list_embargoed_ids)),
+    )
 
 
 def get_task_handlers(installation: Installation) -> dict[str, TaskHandler]:

@@ -73,7 +73,7 @@ def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: boo
 def publish_additions(session: Session, act: Actor, original: Issue) -> list[str]:
     """Publish the late signatures of a published letter, in order. Internal to this package.
 
-    Return their rounds' ids; nobody is emailed. A supplement that had a quorum or has an embargo or a name
+    Return their rounds' ids; no signer is emailed. A supplement that had a quorum or has an embargo or a name
     that was withheld since is published separately, and holds back those after it.
     """
     round_ids: list[str] = []
@@ -84,9 +84,13 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> list[str
             if (
                 get_embargo_end(session, row.id)
                 or queries.get_name_removals(queries.list_notices(session, row.id), "public")
-                or list_narrowed_entries(session, row, row.reserved_at)
                 or not signoffs.get_round_unchecked(session, row.round_id).collects_late_signatures
             ):
+                break
+            if entries := list_narrowed_entries(session, row, row.reserved_at):
+                emails.notify_name_withheld(
+                    session, act, row, entries[0]["member"], was_scheduled=False, is_elsewhere=True
+                )
                 break
             _transition_issue(session, act, row.id, IssueState.published)
             round_ids.append(row.round_id)

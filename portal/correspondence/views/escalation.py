@@ -18,6 +18,7 @@ from portal.correspondence.escalation.suggestions import suggest_escalation_step
 from portal.correspondence.views.base import bp, get_association_date
 from portal.correspondence.visibility import has_signer_link, may_pursue_case
 from portal.drafting.docx import writer
+from portal.letters.preflight.publication import find_later_withholding
 from portal.signoffs.requests.scope import is_in_scope
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -66,7 +67,10 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
     if request.args.get("as") == "docx":
         data = writer.write_docx(document, writer.DocxMetadata(0, 0, act.at))
         return make_download_response(data, f"{issue.reference}.{purpose}.docx", writer.MIMETYPE)
-    return render_template("correspondence/prepared.html", issue=issue, document=document, purpose=purpose)
+    withheld = db.fetch(find_later_withholding, issue_id) if issue.published_at else None
+    return render_template(
+        "correspondence/prepared.html", issue=issue, document=document, purpose=purpose, withheld=withheld
+    )
 
 
 @route(bp, "/issues/<issue_id>/follow-up", Permission.letter_create, methods=("GET", "POST"))

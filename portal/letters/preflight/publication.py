@@ -23,8 +23,8 @@ from portal.letters.preflight.findings import Finding
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.supporters import list_all_named, replace_entries
-from portal.letters.register.case_names import list_sealed_ids
-from portal.letters.register.queries import get_name_removals, list_notices
+from portal.letters.register.case_names import list_removed_ids, list_sealed_ids
+from portal.letters.register.queries import get_name_removals, list_notices, list_sealed_supplements
 from portal.members.member_merge import map_merged_ids
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.disclosure.matcher import TermKind
@@ -149,6 +149,28 @@ def _add_narrowed_companies(
             other=warning or "",
         )
     return warning
+
+
+def find_later_withholding(session: Session, issue_id: str) -> LazyMessage | None:
+    """Warn of companies on a letter's public page that have since chosen less on another letter.
+
+    Leaving them out of a text would show that they signed that letter. The caller checks access.
+    """
+    issue = session.get_one(Issue, issue_id)
+    removed = list_removed_ids(session, issue.campaign_id)
+    entries = [
+        entry
+        for row in (issue, *list_sealed_supplements(session, issue))
+        for entry in list_narrowed_entries(session, row, row.reserved_at)
+        if entry["member"] not in removed
+    ]
+    if not entries:
+        return None
+    return msg(
+        "Since this letter was issued, %(companies)s withheld a name or works elsewhere in this case. This "
+        "draft follows the letter’s public edition, so ask before you use that name.",
+        companies=_join_names(entries),
+    )
 
 
 def _join_names(entries: Iterable[Mapping[str, Any]]) -> LazyMessage:

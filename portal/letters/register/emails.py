@@ -1,21 +1,25 @@
-"""Email staff, supporters and everyone who was asked to sign when a letter is published or withdrawn."""
+"""Email staff and those who were asked to sign when a letter is published, held back or withdrawn."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.identity.people.email_addresses import address_key
 from portal.letters.models import Issue
+from portal.letters.record.supporters import list_all_named
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs import tally
-from portal.signoffs.emails import build_link_secrets
+from portal.signoffs.emails import build_link_secrets, notify_staff
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.service import get_round_unchecked
 
 
 def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | None, members.Recipient]]:
@@ -81,3 +85,32 @@ def notify_status_change(
         for (member_id, _), (recipient, round_id) in recipients.items()
     ]
     outbox.enqueue_messages(session, messages)
+
+
+def notify_name_withheld(
+    session: Session, act: Actor, issue: Issue, member_id: str, *, was_scheduled: bool, is_elsewhere: bool
+) -> None:
+    """Tell the case managers that a letter will not be published automatically, because of this company."""
+    names = next(entry["names"] for entry in list_all_named(issue.record) if entry["member"] == member_id)
+    context = {
+        "who": dict(names),
+        "reference": issue.reference,
+        "was_scheduled": was_scheduled,
+        "is_elsewhere": is_elsewhere,
+    }
+    notify_managers(session, act, issue, template="letters/name_removed", context=context)
+
+
+def notify_managers(
+    session: Session, act: Actor, issue: Issue, *, template: str, context: Mapping[str, Any]
+) -> None:
+    """Queue an email about an issued letter to each case manager."""
+    notify_staff(
+        session,
+        act,
+        template=template,
+        round_=get_round_unchecked(session, issue.round_id),
+        roles=(Role.case_manager,),
+        about=new_id(),
+        context=context,
+    )

@@ -10,9 +10,11 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
+from portal.jobs.registry import JobRegistry, Lane
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
 from portal.letters.issuance.download_links import build_download_context, resolve_download
+from portal.letters.jobs import register_jobs
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.signoffs.answers.history import get_last_consents
@@ -61,7 +63,7 @@ def test_follow_up_knows_removed_name_and_choices_made_on_letter_and_supplement(
     assert last[1]["listing"] == "withheld"
 
 
-def sign_follow_up(issued, naming, at=None):
+def sign_follow_up(issued, naming, at=None, member=0):
     scenario = issued.scenario
     text = db.fetch(load_revision, scenario.round.revision_id).document
     scenario.letter_id = db.run(
@@ -69,7 +71,7 @@ def sign_follow_up(issued, naming, at=None):
     ).id
     scenario.publish("Follow-up", lambda _code, text: text)
     open_vote(scenario)
-    scenario.sign(0, at=at, consents=CONSENTS | {"naming": naming})
+    scenario.sign(member, at=at, consents=CONSENTS | {"naming": naming})
 
 
 def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
@@ -105,6 +107,32 @@ def test_embargo_publishes_a_name_withheld_on_another_letter_only_if_staff_confi
     db.run(embargo.set_embargo, staff, **job, until=now + timedelta(hours=3), confirmed=True)
     embargo.run_publish_job(system_actor(now + timedelta(hours=3)), job)
     assert issued.run(letters.get_issue).published_at
+
+
+def test_worker_cancels_an_embargo_before_it_ends_if_a_name_was_withheld_elsewhere(app, issued):
+    now = issued.scenario.staff.at
+    issued.run(embargo.set_embargo, until=now + timedelta(days=1))
+    jobs = JobRegistry()
+    register_jobs(jobs, app.extensions["rensho-house"])
+    worker = jobs.create_worker(Lane.slow)
+    worker.run_once(now)
+    assert db.fetch(letters.get_embargo_end, issued.issue.id)
+    sign_follow_up(issued, "addressee", now + timedelta(minutes=1))
+    worker.run_once(now + timedelta(minutes=6))
+    assert db.fetch(letters.get_embargo_end, issued.issue.id) is None
+    assert [context["was_scheduled"] for _, context in list_mail("letters/name_removed")] == [True]
+
+
+def test_ministry_draft_warns_of_a_published_name_that_was_withheld_later(issued):
+    issued.run(letters.publish_issue)
+    staff, path = (
+        client_of(issued.app, issued.scenario.staff),
+        f"/issues/{issued.issue.id}/prepared/regulator",
+    )
+    warning = "Company 0, Inc. withheld a name"
+    assert warning not in staff.get(path).text
+    sign_follow_up(issued, "addressee", issued.scenario.staff.at + timedelta(minutes=1))
+    assert warning in staff.get(path).text
 
 
 def test_name_removed_before_publication_waits_for_staff(issued):
