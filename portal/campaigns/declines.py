@@ -81,12 +81,18 @@ def list_excluded_members(session: Session, campaign_id: str, letter_number: int
     if not any(row.frozen_at and row.number < original.number for row in rounds.values()):
         return frozenset()
     merged = map_merged_ids(session)
+    asked = {merged.get(key, key) for key in session.scalars(_select_asked({letter.id, original.id}))}
+    return list_declined_members(session, campaign_id) - asked
+
+
+def list_declined_members(session: Session, campaign_id: str) -> frozenset[str]:
+    """Return the current IDs of the companies that have declined."""
+    merged = map_merged_ids(session)
     answers = reversed(
         session.execute(_select_answers(campaign_id).where(_SIGNOFFS.c.decision != "withdraw")).all()
     )
     decisions = {merged.get(answer.member_id, answer.member_id): answer.decision for answer in answers}
-    asked = {merged.get(key, key) for key in session.scalars(_select_asked({letter.id, original.id}))}
-    return frozenset(key for key, decision in decisions.items() if decision == "decline") - asked
+    return frozenset(key for key, decision in decisions.items() if decision == "decline")
 
 
 def _find_decline_time(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> datetime | None:

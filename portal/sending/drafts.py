@@ -10,6 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.declines import list_declined_members
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg
 from portal.core.permissions import Permission, Role
@@ -226,6 +227,7 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
     ):
         return planned
     waiting = {line.member_id for line in build_roll(session, letter, include_invited=True)}
+    waiting -= list_declined_members(session, letter.campaign_id)
     round_ids = [letter.supplements.round_id]
     for supplement_id in list_supplement_ids(session, letter.campaign_id, letter.supplements.reference):
         for view in list_letter_rounds(session, supplement_id):

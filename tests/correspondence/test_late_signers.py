@@ -1,6 +1,6 @@
 """Companies join an issued letter through the "Add signers" and "Countersign and add" buttons."""
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import lxml.html
 import pytest
@@ -24,7 +24,7 @@ from portal.signoffs.sign_on import links
 from portal.signoffs.supporters import SignOnAnswer, accept_answers
 from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_open_vote
-from tests.letters.register.test_signers_after_issue import list_recipients
+from tests.letters.register.test_signers_after_issue import list_recipients, sign_follow_up
 from tests.sending.sign_on_visitor import Visitor
 from tests.signoffs.requests.helpers import client_with, configure, start_code_session
 from tests.signoffs.scenario import CONSENTS, start_of_minute
@@ -142,6 +142,36 @@ def test_round_without_a_signature_cannot_be_added_and_lapses_without_email(issu
     closed = db.run(signoffs.close_round_if_due, system_actor(view.deadline + timedelta(minutes=1)), view.id)
     assert closed.state == "lapsed"
     assert list_mail("signoffs/lapsed") == list_mail("signoffs/lapsed_staff") == []
+    signer = client_of(issued.app, issued.scenario.signatories[issued.scenario.member_ids[2]])
+    page = signer.get(f"/rounds/{view.id}/sign").text
+    assert ("late signing has ended" in page, "Not enough signatures" in page) == (True, False)
+
+
+@pytest.mark.integration
+def test_company_that_declined_in_an_earlier_round_is_not_suggested(app, make_scenario):
+    scenario = make_scenario(4, officers=1, at=start_of_minute())
+    configure(assurance="standard")
+    scenario.open("2", deadline=scenario.staff.at + timedelta(days=3))
+    scenario.sign(3, "decline", reason="We are in talks.")
+    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text follows.")
+    issued = _issue(app, scenario)
+    add_signers(issued)
+    assert list_roll(issued) == ["Company 2, Inc."]
+
+
+@pytest.mark.integration
+def test_staff_are_told_of_a_supplement_that_is_held_back_for_a_name_withheld_elsewhere(issued):
+    scenario = issued.scenario
+    add_signers(issued)
+    scenario.sign(2, consents=PUBLIC)
+    supplement = countersign_and_add(issued)
+    scenario.letter_id = issued.issue.letter_id
+    sign_follow_up(issued, "addressee", datetime.now(UTC) + timedelta(minutes=1), member=2)
+    issued.run(letters.publish_issue)
+    assert db.read(letters.get_issue, scenario.staff, supplement.id).published_at is None
+    assert [context["reference"] for _, context in list_mail("letters/name_removed")] == [
+        supplement.reference
+    ]
 
 
 @pytest.mark.integration

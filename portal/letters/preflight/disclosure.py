@@ -108,7 +108,7 @@ def _check_supplement_omissions(full: Mapping[str, Any]) -> Iterator[Finding]:
     if numbers := {number for edition in list_editions(full) for number, _field in redacted.get(edition, ())}:
         message = msg(
             "One or both editions omit all or part of these exhibits: %(numbers)s. A supplement omits "
-            "whatever its letter does, even if the company concerned signs now.",
+            "other companies’ evidence, and whatever its letter omits, even if that company signs now.",
             numbers=", ".join(map(str, sorted(numbers))),
         )
         yield Finding("mention", message)
