@@ -295,11 +295,16 @@ class LastSecond:
 
         def close():
             self.has_read.wait(60)
-            view = db.run(signoffs.close_round, staff, round_id=scenario.round.id)
-            self.carried.set()
-            return view
+            return db.run(signoffs.close_round, staff, round_id=scenario.round.id)
 
-        yield from [lambda: self.retry(close, self.closed, self.over)] * 3
+        # Without the lock, one close can return before another has written the log entry.
+        all_closed = threading.Barrier(3, action=self.carried.set)
+
+        def close_and_wait():
+            self.retry(close, self.closed, self.over)
+            all_closed.wait(600)
+
+        yield from [close_and_wait] * 3
         for officer in range(2):
             yield lambda n=officer: self.retry(lambda: scenario.countersign(n), self.signed, self.over)
 
