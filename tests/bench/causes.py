@@ -5,7 +5,7 @@ from tests.bench.measurement import Goal
 CAUSES = {
     Goal.letter_list: (
         "The statements are the same, but each letter's demands, signatories and next steps are still loaded "
-        "and rendered. The profile is flat."
+        "and rendered. About an eighth of the time goes to the letters' undelivered emails and unread notices."
     ),
     Goal.status: (
         "The size is missed. The rows are three quarters of the page. Each has about 1.2 KB of text, links "
