@@ -116,6 +116,12 @@ class Member(Base):
     contact_email: Mapped[str] = mapped_column(
         sa.String(320), comment="email address of its legal department; may be empty"
     )
+    contact_name: Mapped[str] = mapped_column(
+        sa.Text, server_default=sa.text("''"), comment="the person at contact_email; may be empty"
+    )
+    contact_title: Mapped[str] = mapped_column(
+        sa.Text, server_default=sa.text("''"), comment="the contact's job title; may be empty"
+    )
     search_key: Mapped[str] = mapped_column(
         sa.Text, comment="names, reading and codes: portal.core.normalization.build_search_text"
     )

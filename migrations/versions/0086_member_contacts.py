@@ -1,0 +1,26 @@
+"""Store the name and job title of each member's contact."""
+
+import sqlalchemy as sa
+from alembic import op
+
+revision = "0086"
+down_revision = "0085"
+branch_labels = None
+depends_on = None
+
+_COMMENTS = {
+    "contact_name": "the person at contact_email; may be empty",
+    "contact_title": "the contact's job title; may be empty",
+}
+
+
+def upgrade() -> None:
+    for name, comment in _COMMENTS.items():
+        op.add_column(
+            "member", sa.Column(name, sa.Text, nullable=False, server_default=sa.text("''"), comment=comment)
+        )
+
+
+def downgrade() -> None:
+    for name in _COMMENTS:
+        op.drop_column("member", name)
