@@ -1,36 +1,28 @@
-"""Registry pages: members, CSV import and export, and the association."""
+"""Pages that add, edit and import members."""
 
 from __future__ import annotations
 
 import base64
-from collections.abc import Mapping
 from dataclasses import replace
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
-from portal.members import filters
 from portal.members import service as members
 from portal.members.forms.registry import (
     ConfirmMemberImportForm,
     MemberForm,
     MemberImportForm,
 )
-from portal.members.names import get_order_rule_for_language
-from portal.members.registry import ordering
 from portal.members.registry.validation import get_member_row_errors
 from portal.members.views.base import bp
 from portal.web.access import route
-from portal.web.components import tables
-from portal.web.components.table_view import TableListing, get_table_listing
-from portal.web.context import current_actor, current_language
+from portal.web.context import current_actor
 from portal.web.form_errors import collect_form_errors
-from portal.web.hooks import get_hooks
 from portal.web.imports import (
     SETTINGS_CHANGED,
     ImportPreview,
@@ -39,115 +31,7 @@ from portal.web.imports import (
     read_import_choices,
     read_previous_choices,
 )
-from portal.web.layout import shows_japanese
-from portal.web.responses import flash_and_redirect, flash_message, make_download_response
-
-
-@route(bp, "/members", Permission.member_read)
-def index() -> ResponseReturnValue:
-    """List members with search, filters, sorting and selection."""
-    act = current_actor()
-    table = _get_table(act)
-    page = _load_page(act, table)
-    rows = page.rows
-    return render_template(
-        "members/index.html",
-        members=rows,
-        signers=_get_signers([member.id for member in rows]),
-        table=table.with_page(page),
-        signatories=db.read(
-            members.find_members_with_signatory, act, member_ids=[member.id for member in rows]
-        ),
-        can=_get_allowed_actions(),
-        may_ask=act.may(Permission.campaign_invite),
-    )
-
-
-def _get_signers(member_ids: list[str] | None) -> Mapping[str, object]:
-    """Return the current signers by member id. Only staff see them."""
-    query = get_hooks().get_current_signers
-    return db.fetch(query, member_ids) if query and current_actor().is_staff else {}
-
-
-def _get_table(act: Actor) -> TableListing:
-    spec = filters.build_member_table_spec(
-        db.read(members.list_member_categories, act),
-        db.read(members.list_member_countries, act),
-        with_readings=shows_japanese(),
-    )
-    return get_table_listing(spec)
-
-
-def _load_page(act: Actor, table: TableListing) -> tables.TablePage[members.MemberView]:
-    """Return the requested page. In the default order and without filters, only its rows are loaded."""
-    if table.wanted.filtered or table.wanted.sort != "name" or table.wanted.descending:
-        return tables.paginate_rows(table.spec, table.wanted, _query_members(act, table))
-    ids = db.read(ordering.list_member_ids, act, language=current_language())
-    page = tables.paginate_rows(table.spec, table.wanted, ids)
-    views = db.fetch(members.load_members, page.rows)
-    return tables.TablePage(
-        tuple(views[member_id] for member_id in page.rows), page.page, page.pages, page.found
-    )
-
-
-def _query_members(act: Actor, table: TableListing) -> tuple[members.MemberView, ...]:
-    """Return all members that match the query string, without pagination."""
-    query = table.wanted
-    matches = db.read(
-        members.list_members,
-        act,
-        search=query.text,
-        category=query.get_filter("category"),
-        order=get_order_rule_for_language(current_language()),
-    )
-    can_sign = None
-    if query.get_filter("signatory"):
-        can_sign = {*db.read(members.find_members_with_signatory, act), *_get_signers(None)}
-    return filters.filter_and_sort_members(query, matches, can_sign=can_sign)
-
-
-@route(bp, "/members.csv", Permission.member_read)
-def export() -> ResponseReturnValue:
-    """Export the selected members, or all matching ones, as a CSV file that can be imported again."""
-    matches = _query_members(current_actor(), _get_table(current_actor()))
-    ids = set(request.args.getlist("member"))
-    data = members.write_members_csv(member for member in matches if not ids or member.id in ids)
-    return make_download_response(data, "members.csv", "text/csv")
-
-
-@route(bp, "/members/<member_id>", Permission.seat_read)
-def show(member_id: str) -> ResponseReturnValue:
-    """Show a member's entry, seats and invitations."""
-    act = current_actor()
-    current_id = db.read(members.resolve_merged_member, act, member_id=member_id)
-    if current_id != member_id and act.is_staff:
-        return redirect(url_for("members.show", member_id=current_id), 302)
-    return render_template(
-        "members/show.html",
-        member=db.read(members.get_member, act, member_id=member_id),
-        current_signer=_get_signers([member_id]).get(member_id),
-        affiliates=db.read(members.list_affiliates, act, member_id=member_id),
-        earlier=db.read(members.list_merged_entries, act, member_id=member_id) if act.is_staff else (),
-        seats=db.read(members.list_seats, act, member_id=member_id),
-        invitations=db.read(members.list_invitations, act, member_id=member_id),
-        role_labels=members.ROLE_LABELS,
-        act=act,
-        can=_get_allowed_actions(),
-    )
-
-
-def _get_allowed_actions() -> dict[str, bool]:
-    act = current_actor()
-    return {
-        "edit": act.may(Permission.member_edit),
-        "erase": act.may(Permission.person_manage),
-        "merge": act.may(Permission.member_merge),
-        "invite": act.may(Permission.invitation_send),
-        "seats": act.may(Permission.seat_manage),
-        "import": act.may(Permission.member_import),
-        "association": act.may(Permission.association_edit),
-        "providers": act.may(Permission.provider_read),
-    }
+from portal.web.responses import flash_and_redirect, flash_message
 
 
 @route(bp, "/members/new", Permission.member_edit, methods=["GET", "POST"])
@@ -302,26 +186,3 @@ def confirm() -> ResponseReturnValue:
         len(imported),
     )
     return flash_and_redirect(message, "members.index")
-
-
-# --- Association ---
-
-
-@route(bp, "/association", Permission.member_read)
-def association() -> ResponseReturnValue:
-    """List the association's staff and officers, and their invitations."""
-    act = current_actor()
-    return render_template(
-        "members/association.html",
-        seats=db.read(members.list_seats, act, member_id=None),
-        invitations=db.read(members.list_invitations, act, member_id=None),
-        role_labels=members.ROLE_LABELS,
-        act=act,
-        can=_get_association_actions(),
-    )
-
-
-def _get_association_actions() -> dict[str, bool]:
-    """Return the allowed actions on the association, whose seats and invitations need an administrator."""
-    allowed = _get_allowed_actions()
-    return allowed | {name: allowed[name] and allowed["association"] for name in ("invite", "seats")}
