@@ -3,6 +3,8 @@
 import sqlalchemy as sa
 from alembic import op
 
+from portal.db import Instant
+
 revision = "0086"
 down_revision = "0085"
 branch_labels = None
@@ -19,8 +21,10 @@ def upgrade() -> None:
         op.add_column(
             "member", sa.Column(name, sa.Text, nullable=False, server_default=sa.text("''"), comment=comment)
         )
+    comment = "when staff last changed the contact's name or address"
+    op.add_column("member", sa.Column("contact_changed_at", Instant, comment=comment))
 
 
 def downgrade() -> None:
-    for name in _COMMENTS:
+    for name in (*_COMMENTS, "contact_changed_at"):
         op.drop_column("member", name)

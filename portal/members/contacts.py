@@ -41,4 +41,8 @@ def clear_initial_contact(
 ) -> None:
     """Remove a replaced signer as the contact of a member that was created by asking that person to sign."""
     is_initial = sa.and_(Member.contact_email == email, Member.created_at.in_(asked_at))
-    session.execute(sa.update(Member).where(Member.id == member_id, is_initial).values(contact_email=""))
+    session.execute(
+        sa.update(Member)
+        .where(Member.id == member_id, is_initial)
+        .values(contact_email="", contact_name="", contact_title="")
+    )

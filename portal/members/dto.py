@@ -60,6 +60,10 @@ class MemberView:
     """The registered name, if it is written in neither Latin letters nor Japanese."""
     logo: Mapping[str, Any] | None = field(default=None, hash=False)
     """The logo as `portal.lib.pdf.images.describe_image` describes it."""
+    contact_name: str = ""
+    contact_title: str = ""
+    contact_changed_at: datetime | None = None
+    """When staff last changed the contact's name or address. None if it is the one first entered."""
 
     @property
     def digest(self) -> str:
@@ -77,6 +81,7 @@ class MemberView:
                 self.lei,
                 self.contact_email,
                 *([self.legal_name] if self.legal_name else []),
+                *([self.contact_name, self.contact_title] if self.contact_name or self.contact_title else []),
             ]
         )
 

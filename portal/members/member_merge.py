@@ -156,19 +156,31 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
     return blockers
 
 
+def _list_contact_moves(duplicate: Member, survivor: Member) -> dict[str, LazyMessage]:
+    """Return the labels of the contact's columns that move. The details of two people are never mixed."""
+    labels = {
+        "contact_name": msg("Contact name"),
+        "contact_title": msg("Contact job title"),
+        "contact_email": msg("Contact email address"),
+    }
+    is_same_address = survivor.contact_email.lower() == duplicate.contact_email.lower()
+    adds_name = is_same_address and duplicate.contact_name and not survivor.contact_name
+    return labels if adds_name or (duplicate.contact_email and not survivor.contact_email) else {}
+
+
 def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessage]:
     labels = {
         "slug": msg("Member code"),
         "corporate_number": msg("Japanese corporate number"),
         "lei": msg("LEI"),
-        "contact_email": msg("Legal department email address"),
         "reading": msg("Phonetic name (katakana)"),
         "legal_name": msg("Legal name"),
     }
+    moved = {name: label for name, label in labels.items() if not getattr(survivor, name)}
     messages = [
         msg("%(what)s: %(value)s", what=label, value=getattr(duplicate, name))
-        for name, label in labels.items()
-        if getattr(duplicate, name) and not getattr(survivor, name)
+        for name, label in (moved | _list_contact_moves(duplicate, survivor)).items()
+        if getattr(duplicate, name)
     ]
     if duplicate.logo and not survivor.logo:
         messages.append(msg("Company logo"))
@@ -284,7 +296,8 @@ def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> 
     survivor.reading = survivor.reading or duplicate.reading
     survivor.legal_name = survivor.legal_name or duplicate.legal_name
     survivor.logo, duplicate.logo = survivor.logo or duplicate.logo, None
-    survivor.contact_email = survivor.contact_email or duplicate.contact_email
+    for name in _list_contact_moves(duplicate, survivor):
+        setattr(survivor, name, getattr(duplicate, name))
     for member in (duplicate, survivor):
         member.search_key = registry.build_member_search_key(member)
 

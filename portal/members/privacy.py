@@ -67,7 +67,9 @@ def erase_person(
     if not signed:
         _anonymize_seats(session, person_id, name)
     session.execute(
-        sa.update(Member).where(sa.func.lower(Member.contact_email).in_(lowered)).values(contact_email="")
+        sa.update(Member)
+        .where(sa.func.lower(Member.contact_email).in_(lowered))
+        .values(contact_email="", contact_name="", contact_title="")
     )
     session.flush()
 

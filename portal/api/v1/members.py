@@ -59,6 +59,12 @@ class MemberEntry(RequestModel):
     corporate_number: ShortText | None = None
     lei: ShortText | None = None
     contact_email: Annotated[str, Field(max_length=320)] = ""
+    contact_name: Annotated[
+        ShortText | None, Field(description="The suggested signer for new letters. Unchanged if omitted.")
+    ] = None
+    contact_title: Annotated[
+        ShortText | None, Field(description="The contact's job title. Unchanged if omitted.")
+    ] = None
 
     def row(self, default_country: str = "JP") -> members.MemberRow:
         """Convert the entry to a registry row."""
@@ -88,6 +94,8 @@ class Member(ResponseModel):
     corporate_number: str | None
     lei: str | None
     contact_email: str
+    contact_name: str = ""
+    contact_title: str = ""
     left_at: datetime | None
 
 

@@ -70,7 +70,9 @@ class MemberForm(Form):
     slug = StringField(_l("Member code"), [Length(max=64)])
     corporate_number = StringField(_l("Japanese corporate number"), [Length(max=20)])
     lei = StringField("LEI", [Length(max=20)])
-    contact_email = StringField(_l("Legal department email address"), [Length(max=320)])
+    contact_name = StringField(_l("Contact name"), [Length(max=200)])
+    contact_title = StringField(_l("Contact job title"), [Length(max=200)])
+    contact_email = StringField(_l("Contact email address"), [Length(max=320)])
     shown = HiddenField()
     besides = HiddenField()
 
@@ -97,6 +99,8 @@ class MemberForm(Form):
             slug=view.slug or "",
             corporate_number=view.corporate_number or "",
             lei=view.lei or "",
+            contact_name=view.contact_name,
+            contact_title=view.contact_title,
             contact_email=view.contact_email,
             shown=view.digest,
         )

@@ -5,10 +5,12 @@ from __future__ import annotations
 import csv
 import io
 from collections.abc import Iterable, Mapping
-from typing import Protocol
+from typing import Final, Protocol
 
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.members.registry.validation import MEMBER_FIELDS
+
+_OPTIONAL_FIELDS: Final = ("legal_name", "contact_name", "contact_title")
 
 
 class ExportableMember(Protocol):
@@ -53,16 +55,21 @@ def get_member_cells(one: ExportableMember) -> dict[str, str]:
         "lei": one.lei or "",
         "kind": one.kind,
         "legal_name": one.legal_name,
+        # Not in the protocol, because its released implementations lack them.
+        "contact_name": getattr(one, "contact_name", None) or "",
+        "contact_title": getattr(one, "contact_title", None) or "",
     }
 
 
 def write_members_csv(members: Iterable[ExportableMember]) -> bytes:
     """Write members as a CSV file that `read_members_csv` accepts, in UTF-8 with a BOM for spreadsheets.
 
-    Cells that look like formulas are escaped with an apostrophe. An empty ``legal_name`` column is omitted.
+    Cells that look like formulas are escaped with an apostrophe. Optional columns are omitted if empty.
     """
     rows = [get_member_cells(member) for member in members]
-    columns = [key for key in MEMBER_FIELDS if key != "legal_name" or any(cells[key] for cells in rows)]
+    columns = [
+        key for key in MEMBER_FIELDS if key not in _OPTIONAL_FIELDS or any(cells[key] for cells in rows)
+    ]
     text = io.StringIO(newline="")
     writer = csv.writer(text)
     writer.writerow(columns)

@@ -17,6 +17,7 @@ from portal.core.errors import Conflict, NotFound, StaleDataError, ValidationErr
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.identity.people.email_addresses import address_key
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
 from portal.members.models import Association, Member, MemberKind, Merged
 from portal.members.names import OrderRule, sort_members
@@ -154,6 +155,9 @@ def member_view(row: Member) -> MemberView:
         row.left_at,
         row.legal_name,
         row.logo,
+        row.contact_name,
+        row.contact_title,
+        row.contact_changed_at,
     )
 
 
@@ -166,6 +170,7 @@ def build_member_search_key(row: validation.MemberRow | Member) -> str:
 
 
 def _to_column_values(row: validation.MemberRow) -> dict[str, Any]:
+    contact = {"contact_name": row.contact_name, "contact_title": row.contact_title}
     return {
         "kind": MemberKind(row.kind),
         "slug": row.slug,
@@ -178,6 +183,7 @@ def _to_column_values(row: validation.MemberRow) -> dict[str, Any]:
         "corporate_number": row.corporate_number,
         "lei": row.lei,
         "contact_email": row.contact_email,
+        **{key: text for key, text in contact.items() if text is not None},
         "search_key": build_member_search_key(row),
     }
 
@@ -225,6 +231,9 @@ def edit_member(
     before, after = {*member.names.values(), member.legal_name}, {*row.names.values(), row.legal_name}
     if before != after:
         member.former_names = sorted(before.union(member.former_names or ()) - after - {""})
+    is_new_address = address_key(row.contact_email) != address_key(member.contact_email)
+    if is_new_address or row.contact_name not in {None, member.contact_name}:
+        member.contact_changed_at = act.at
     for name, value in _to_column_values(row).items():
         setattr(member, name, value)
     session.flush()

@@ -25,7 +25,7 @@ _MAX_TEXT_LENGTH: Final = 200
 
 MEMBER_FIELDS: Final = (
     *("slug", "name_en", "name_ja", "name_kana", "category", "country", "contact_email", "weight"),
-    *("corporate_number", "lei", "kind", "legal_name"),
+    *("corporate_number", "lei", "kind", "legal_name", "contact_name", "contact_title"),
 )
 """The keys of a member's values in forms and tables, in the order of the export."""
 
@@ -35,7 +35,10 @@ _ASSOCIATION: Final = {"association", "団体", "協会", "組合", "連盟"}
 
 @dataclass(frozen=True)
 class MemberRow:
-    """A member as entered or imported, normalized by `member_row` but not yet validated."""
+    """A member as entered or imported, normalized by `member_row` but not yet validated.
+
+    If ``contact_name`` or ``contact_title`` is None, an existing member keeps the value that it has.
+    """
 
     names: Mapping[str, str]
     reading: str = ""
@@ -48,6 +51,8 @@ class MemberRow:
     lei: str | None = None
     contact_email: str = ""
     legal_name: str = ""
+    contact_name: str | None = None
+    contact_title: str | None = None
 
 
 def member_row(values: Mapping[str, str], *, weight: int = 1, default_country: str = "JP") -> MemberRow:
@@ -67,6 +72,8 @@ def member_row(values: Mapping[str, str], *, weight: int = 1, default_country: s
         lei=_compact_identifier(text["lei"]),
         contact_email=text["contact_email"],
         legal_name=text["legal_name"],
+        contact_name=None if values.get("contact_name") is None else text["contact_name"],
+        contact_title=None if values.get("contact_title") is None else text["contact_title"],
     )
 
 
@@ -97,6 +104,8 @@ def _iter_row_errors(row: MemberRow, *, require_reading: bool) -> Iterator[tuple
         ("legal_name", row.legal_name),
         ("name_kana", row.reading),
         ("category", row.category),
+        ("contact_name", row.contact_name or ""),
+        ("contact_title", row.contact_title or ""),
     ):
         max_length = 64 if where == "category" else _MAX_TEXT_LENGTH  # The database column's length.
         if len(text) > max_length:
