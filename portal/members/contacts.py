@@ -9,7 +9,14 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.identity import service as identity
-from portal.members.models import Invitation, InvitationState, Member, Seat
+from portal.members.models import (
+    INVITATION_MESSAGE_KEY,
+    OFFERS_SEAT,
+    Invitation,
+    InvitationState,
+    Member,
+    Seat,
+)
 from portal.notifications.email_states import select_messages
 
 
@@ -25,13 +32,12 @@ def select_members_with_address(addresses: sa.Select[str]) -> sa.CompoundSelect[
 
 @db.prepared_query
 def query_invitees(member_ids: tuple[str, ...]) -> sa.Executable:
-    """Select the members' pending invitations, oldest first, each with its latest email."""
+    """Select the members' pending invitations to a seat, oldest first, each with its latest email."""
     message = select_messages()
-    key = sa.literal("invitation:", sa.Text) + Invitation.id + ":" + sa.cast(Invitation.sendings, sa.Text)
     return (
         sa.select(Invitation.member_id, Invitation.name, Invitation.email, message)
-        .outerjoin_from(Invitation, message, message.c.key == key)
-        .where(Invitation.member_id.in_(member_ids), Invitation.state == InvitationState.pending)
+        .outerjoin_from(Invitation, message, message.c.key == INVITATION_MESSAGE_KEY)
+        .where(Invitation.member_id.in_(member_ids), Invitation.state == InvitationState.pending, OFFERS_SEAT)
         .order_by(Invitation.id)
     )
 
@@ -44,5 +50,5 @@ def clear_initial_contact(
     session.execute(
         sa.update(Member)
         .where(Member.id == member_id, is_initial)
-        .values(contact_email="", contact_name="", contact_title="")
+        .values(contact_email="", contact_name="", contact_title="", joined_at=None)
     )

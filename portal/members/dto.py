@@ -321,6 +321,7 @@ class InvitationView:
     settled_at: datetime | None = None
     answered_at: datetime | None = None
     follows_id: str | None = None
+    for_contact: bool = False
 
     def expired(self, at: datetime) -> bool:
         """Return whether the invitation is still pending but has expired."""

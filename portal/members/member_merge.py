@@ -21,10 +21,11 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
 from portal.members import affiliates
 from portal.members.authority_rules import BINDING_ROLES
 from portal.members.dto import MemberView
-from portal.members.invitations.service import revoke_locked_invitation
+from portal.members.invitations.revocation import revoke_locked_invitation
 from portal.members.merge_plan import MergePlan
 from portal.members.models import Invitation, InvitationState, Member, Merged, Seat
 from portal.members.registry import service as registry
@@ -215,10 +216,14 @@ def _describe_people_moves(session: Session, duplicate: Member, survivor: Member
 def _find_obsolete_invitations(session: Session, duplicate_id: str, survivor_id: str) -> set[str]:
     """Return the IDs of the duplicate's invitations that the merge makes obsolete.
 
-    These are handovers, and invitations to people who already have a seat or are invited to the surviving
-    entry.
+    These are handovers, and invitations to its contact or to people who already have a seat or are invited
+    to the surviving entry.
     """
-    invited = {invitation.email_key for invitation in _list_pending_invitations(session, survivor_id)}
+    invited = {
+        invitation.email_key
+        for invitation in _list_pending_invitations(session, survivor_id)
+        if invitation.roles
+    }
     seated = {
         seat.person_id for entry in (duplicate_id, survivor_id) for seat in _list_active_seats(session, entry)
     }
@@ -227,6 +232,7 @@ def _find_obsolete_invitations(session: Session, duplicate_id: str, survivor_id:
         person = identity.find_person(session, invitation.email)
         if (
             invitation.instead_of
+            or invitation.for_contact
             or invitation.email_key in invited
             or (person is not None and person.id in seated)
         ):
@@ -298,6 +304,8 @@ def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> 
     survivor.logo, duplicate.logo = survivor.logo or duplicate.logo, None
     for name in _list_contact_moves(duplicate, survivor):
         setattr(survivor, name, getattr(duplicate, name))
+    if address_key(survivor.contact_email) == address_key(duplicate.contact_email):
+        survivor.joined_at = survivor.joined_at or duplicate.joined_at
     for member in (duplicate, survivor):
         member.search_key = registry.build_member_search_key(member)
 

@@ -125,6 +125,12 @@ class Member(Base):
     contact_changed_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="when staff last changed the contact's name or address"
     )
+    joined_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="when the contact joined without an account"
+    )
+    proposed_names: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="the contact's corrections, by field"
+    )
     search_key: Mapped[str] = mapped_column(
         sa.Text, comment="names, reading and codes: portal.core.normalization.build_search_text"
     )
@@ -266,7 +272,10 @@ append_only(AuthorityFile.__table__)
 
 
 class Invitation(Base):
-    """An offer of a seat. The token appears only in the email; the table stores its hash."""
+    """An offer of a seat or, without roles, a request that a member's contact confirm their details.
+
+    The token appears only in the email; the table stores its hash.
+    """
 
     __tablename__ = "invitation"
 
@@ -321,8 +330,21 @@ class Invitation(Base):
         sa.ForeignKey("invitation.id"),
         comment="the invitation that this one follows, for a new address or a named colleague",
     )
+    for_contact: Mapped[bool] = mapped_column(
+        server_default=sa.false(),
+        default=False,
+        comment="valid only while its address is the member's contact_email",
+    )
 
     __table_args__ = (sa.Index("ix_invitation_state", "state"),)
+
+
+OFFERS_SEAT = sa.cast(Invitation.roles, sa.Text) != "[]"
+"""The SQL condition that an invitation has roles."""
+INVITATION_MESSAGE_KEY = (
+    sa.literal("invitation:", sa.Text) + Invitation.id + ":" + sa.cast(Invitation.sendings, sa.Text)
+)
+"""The outbox key of an invitation's latest email, in SQL."""
 
 
 class Sister(Base):

@@ -37,6 +37,7 @@ class _Email:
 EMAILS: Final[Mapping[str, _Email]] = {
     "invitation": _Email(msg("Invitation"), has_secret=True),
     "members/authority": _Email(msg("Signing authority"), needs_account=True),
+    "members/name_proposed": _Email(msg("Company name correction"), needs_account=True),
     "invitation_reminder": _Email(msg("Invitation reminder"), has_secret=True),
     "campaigns/invited": _Email(msg("Invitation to take part"), needs_account=True, is_request=True),
     "evidence/offered": _Email(msg("Offered evidence"), needs_account=True),

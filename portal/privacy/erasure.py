@@ -28,6 +28,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.letters.privacy import erase_press_contacts, list_press_mentions
 from portal.members import privacy
 from portal.members import service as members
+from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.notifications import outbox
 from portal.privacy.inventory import (
     ERASED_NAME,
@@ -220,6 +221,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
         instead=_get_placeholder_email(person_id),
         signed=_has_signed(session, person_id),
     )
+    revoke_outdated_invitations(session, act)
     erase_applicant(session, addresses)  # First: it finds the signer's companies by address.
     erase_signer(session, act, emails=addresses, name=ERASED_NAME, instead=_get_placeholder_email(person_id))
     erase_planned_signer(session, addresses)

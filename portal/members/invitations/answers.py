@@ -29,8 +29,8 @@ from portal.members.invitations.dto import (
     build_invitation_view,
     find_account,
 )
+from portal.members.invitations.revocation import describe_invitation
 from portal.members.invitations.service import (
-    describe_invitation,
     get_invitee_name_error,
     require_current_member,
 )
@@ -135,6 +135,8 @@ def accept_invitation(
 def grant_invited_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
     """Give the invited seat to the actor. The caller must have verified that the actor is the invitee."""
     assert act.person_id is not None
+    if not row.roles:
+        raise Conflict(msg("This invitation does not create an account. Open its link again to join."))
     row.state = transition(INVITATION_MOVES, row.state, InvitationState.accepted, describe_invitation(row))
     row.answered_at = act.at
     seat = make_seat(
@@ -185,6 +187,8 @@ class SsoRegistryAdapter:
         try:
             row = lock_open_invitation(session, act, token_hash)
         except PortalError:
+            return None
+        if not row.roles:
             return None
         return identity.SsoInvitation(
             row.member_id, row.email, row.name, find_account(session, row.email) is not None

@@ -10,15 +10,11 @@ from sqlalchemy.orm import Session
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members.dto import InvitationView
+from portal.members.invitations.revocation import message_key
 from portal.members.invitations.schedule import get_invitation_reminder_days, next_reminder
 from portal.members.models import Association, Invitation, InvitationState, Seat
 from portal.members.registry.service import member_names
 from portal.notifications import outbox
-
-
-def message_key(invitation_id: str, sending: int) -> str:
-    """Return the outbox key for the *sending*-th email of an invitation."""
-    return f"invitation:{invitation_id}:{sending}"
 
 
 def load_reminder_days(session: Session) -> tuple[int, ...]:
@@ -69,6 +65,7 @@ def build_invitation_view(
         settled_at=row.settled_at,
         answered_at=row.answered_at,
         follows_id=row.follows_id,
+        for_contact=row.for_contact,
     )
 
 

@@ -21,9 +21,10 @@ from portal.members.authority_rules import MAX_REASON
 from portal.members.dto import InvitationView
 from portal.members.invitations.answers import lock_open_invitation_by_token
 from portal.members.invitations.dto import build_invitation_views
+from portal.members.invitations.revocation import describe_invitation
 from portal.members.invitations.service import (
+    build_visibility_filter,
     create_invitation,
-    describe_invitation,
     get_invitee_name_error,
     lock_managed_invitation,
 )
@@ -119,7 +120,7 @@ def list_invitations_needing_action(session: Session, act: Actor) -> tuple[Invit
     """
     if not act.may(Permission.invitation_send) or not _any_unsettled(session):
         return ()
-    where = [_build_unsettled_filter()]
+    where = [_build_unsettled_filter(), build_visibility_filter(act)]
     if not act.is_staff:
         where.append(Invitation.member_id == (act.member_id or ""))
     elif not act.roles & {Role.administrator, Role.system}:

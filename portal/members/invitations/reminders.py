@@ -16,15 +16,16 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView
-from portal.members.invitations.dto import build_invitation_views, load_reminder_days, message_key
+from portal.members.invitations.dto import build_invitation_views, load_reminder_days
+from portal.members.invitations.revocation import message_key, revoke_locked_invitation
 from portal.members.invitations.schedule import next_reminder
 from portal.members.invitations.service import (
+    build_visibility_filter,
     create_invitation,
     lock_managed_invitation,
     queue_invitation_reminder,
     require_invitation_read,
     resend_invitation,
-    revoke_locked_invitation,
 )
 from portal.members.models import Invitation, InvitationState, Member
 from portal.notifications import outbox
@@ -119,7 +120,8 @@ def correct_invitation_email(
     """Revoke a pending invitation and reissue it to another email address. The old one stays on record.
 
     The association's vouching carries over only if staff make the correction. Otherwise a manager could
-    redirect a vouched authority to their own mailbox. Requires a step-up for this invitation and address.
+    redirect a vouched authority to their own mailbox. Requires a step-up for this invitation and address,
+    if it offers a role.
     """
     binding = step_up_binding_with_input(step_up_binding(ADDRESS_CORRECTION_BINDING, invitation_id), [email])
     row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, binding)
@@ -144,7 +146,9 @@ def correct_invitation_email(
 
 def get_invitation(session: Session, act: Actor, *, invitation_id: str) -> tuple[InvitationView, ...]:
     """Return an invitation that the actor may see, followed by those it replaced, newest first."""
-    row = session.get(Invitation, invitation_id)
+    row = session.scalar(
+        sa.select(Invitation).where(Invitation.id == invitation_id, build_visibility_filter(act))
+    )
     if row is None:
         raise NotFound
     require_invitation_read(act, row.member_id)

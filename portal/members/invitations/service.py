@@ -10,6 +10,7 @@ from __future__ import annotations
 import secrets
 import unicodedata
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -36,10 +37,24 @@ from portal.members.dto import InvitationView
 from portal.members.invitations.dto import (
     build_invitation_view,
     build_invitation_views,
-    message_key,
 )
-from portal.members.models import INVITATION_MOVES, Association, Invitation, InvitationState, Member, Seat
-from portal.members.registry.service import member_names
+from portal.members.invitations.revocation import (
+    can_join_without_account,
+    describe_invitation,
+    message_key,
+    revoke_locked_invitation,
+)
+from portal.members.models import (
+    INVITATION_MOVES,
+    OFFERS_SEAT,
+    Association,
+    Invitation,
+    InvitationState,
+    Member,
+    Seat,
+)
+from portal.members.registry.service import edit_member, load_member, member_names
+from portal.members.registry.validation import MemberRow
 from portal.members.seats.service import (
     check_roles,
     get_authority_error,
@@ -111,22 +126,31 @@ def create_invitation(
     authority: str = "",
     follows: Invitation | None = None,
     instead_of: str | None = None,
+    for_contact: bool = False,
 ) -> InvitationView:
     """Create and email an invitation, either new or as a follow-up. Private to this package.
 
     The caller must have required a step-up for exactly this grant (decision 0014). *instead_of* is a seat
     being handed over, which ends on acceptance; without *authority*, the successor's must be claimed.
     Unless *by_staff* is set, the authority is not vouched for and a signatory role awaits verification.
+
+    An invitation *for_contact* needs no roles at Standard assurance, and then no step-up. A follow-up to one
+    makes its invitee the contact.
     """
     require_seat_permission(act, Permission.invitation_send, member_id, to_look=True)
     if problems := _get_invitee_errors(email, name):
         raise ValidationError(problems)
     person = identity.find_person(session, email)
-    check_roles(act, member_id, roles, for_self=person is not None and person.id == act.person_id)
+    for_contact = for_contact or (follows is not None and follows.for_contact)
+    if roles or not (for_contact and can_join_without_account(session)):
+        check_roles(act, member_id, roles, for_self=person is not None and person.id == act.person_id)
     if member_id is not None:
         # The lock serializes concurrent invitations to the same address.
         require_current_member(db.lock_row(session, Member, member_id))
-    check_not_already_invited(session, act, email, member_id)
+        if follows is not None and for_contact:
+            _change_contact(session, act, member_id, email, name, is_colleague=bool(follows.named_email))
+    if roles:
+        check_not_already_invited(session, act, email, member_id)
     row, token = insert_invitation(
         session,
         act,
@@ -140,9 +164,22 @@ def create_invitation(
         by_staff=by_staff,
         follows=follows,
     )
-    row.instead_of = instead_of
+    row.instead_of, row.for_contact = instead_of, for_contact
     _queue_email(session, act, row, token)
     return build_invitation_view(session, row)
+
+
+def _change_contact(
+    session: Session, act: Actor, member_id: str, email: str, name: str, *, is_colleague: bool
+) -> None:
+    member = load_member(session, member_id)
+    row = replace(
+        MemberRow.from_view(member),
+        contact_email=email.strip(),
+        contact_name=name.strip(),
+        contact_title="" if is_colleague else member.contact_title,
+    )
+    edit_member(session, act, member_id=member_id, row=row, shown=member.digest, require_reading=False)
 
 
 def require_current_member(member: Member) -> None:
@@ -186,8 +223,9 @@ def check_not_already_invited(session: Session, act: Actor, email: str, member_i
 
 
 def select_open_invitations(email: str, member_id: str | None, at: datetime) -> sa.Select[Invitation]:
-    """Select the pending, unexpired invitations of an email address to a member. Private to this package."""
+    """Select an address's pending, unexpired invitations to a seat at a member. Private to this package."""
     return sa.select(Invitation).where(
+        OFFERS_SEAT,
         Invitation.email_key == address_key(email),
         Invitation.member_id == member_id,
         Invitation.state == InvitationState.pending,
@@ -305,27 +343,26 @@ def revoke_invitation(session: Session, act: Actor, *, invitation_id: str) -> st
     return row.member_id
 
 
-def revoke_locked_invitation(session: Session, act: Actor, row: Invitation) -> None:
-    """Revoke a locked invitation and cancel its unsent email. The caller must check permissions."""
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, describe_invitation(row))
-    session.flush()
-    outbox.cancel_message(session, act, key=message_key(row.id, row.sendings))
-    log.append(session, act, "members:invitation:revoked", row.id, {})
-
-
 def lock_managed_invitation(
     session: Session, act: Actor, permission: Permission, invitation_id: str, about: str = ""
 ) -> Invitation:
     """Lock and return an invitation if the actor may manage it. Private to this package.
 
-    Other actors learn nothing about it. *about* is the step-up binding, if *permission* requires one.
+    Other actors learn nothing about it. *about* is the step-up binding, if *permission* requires one. An
+    invitation without roles grants nothing, so it needs none.
     """
-    owner = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
-    if owner is None:
+    query = sa.select(Invitation.member_id, Invitation.roles).where(build_visibility_filter(act))
+    found = session.execute(query.where(Invitation.id == invitation_id)).first()
+    if found is None:
         raise NotFound
-    require_seat_permission(act, permission, owner[0], about)
-    require_administrator(act, owner[0])
+    require_seat_permission(act, permission, found.member_id, about, to_look=not found.roles)
+    require_administrator(act, found.member_id)
     return db.lock_row(session, Invitation, invitation_id)
+
+
+def build_visibility_filter(act: Actor) -> sa.ColumnElement[bool]:
+    """Hide invitations to a contact from a member's own users, because only staff choose the contact."""
+    return sa.true() if act.is_staff else ~Invitation.for_contact
 
 
 def require_invitation_read(act: Actor, member_id: str | None) -> None:
@@ -337,18 +374,13 @@ def list_invitations(session: Session, act: Actor, *, member_id: str | None) -> 
     """Return the invitations of a member (None for the association) with delivery states, newest first."""
     require_invitation_read(act, member_id)
     query = sa.select(Invitation).where(Invitation.member_id == member_id).order_by(Invitation.id.desc())
-    return build_invitation_views(session, session.scalars(query))
+    return build_invitation_views(session, session.scalars(query.where(build_visibility_filter(act))))
 
 
 def has_pending_invitations(session: Session) -> bool:
-    """Return True if any invitation is unanswered, even an expired one. The caller checks access."""
-    pending = sa.select(Invitation.id).where(Invitation.state == InvitationState.pending)
+    """Return True if any offer of a seat is unanswered, even if expired. The caller checks access."""
+    pending = sa.select(Invitation.id).where(OFFERS_SEAT, Invitation.state == InvitationState.pending)
     return session.scalar(pending.limit(1)) is not None
-
-
-def describe_invitation(row: Invitation) -> LazyMessage:
-    """Return the phrase that names an invitation in error messages."""
-    return msg("The invitation to %(email)s", email=row.email)
 
 
 # --- First administrator ---

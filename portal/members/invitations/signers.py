@@ -19,12 +19,12 @@ from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import SeatView
 from portal.members.invitations.dto import find_account
+from portal.members.invitations.revocation import revoke_locked_invitation
 from portal.members.invitations.service import (
     INVITATION_LIFETIME,
     get_invitation_binding,
     insert_invitation,
     require_current_member,
-    revoke_locked_invitation,
     select_open_invitations,
 )
 from portal.members.models import Invitation, InvitationState, Member, Seat
@@ -146,6 +146,7 @@ def end_requested_seat(session: Session, act: Actor, seat: SeatView, email_key: 
         Invitation.member_id == seat.member_id,
         Invitation.email_key == email_key,
         Invitation.state == InvitationState.accepted,
+        ~Invitation.for_contact,
         ~Invitation.remind,  # See `_invite`.
     )
     is_documented = seat.standing is not None and not seat.standing.vouched

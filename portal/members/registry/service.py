@@ -19,6 +19,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
+from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.models import Association, Member, MemberKind, Merged
 from portal.members.names import OrderRule, sort_members
 from portal.members.registry import validation
@@ -107,6 +108,7 @@ def set_association(
         for name, value in values.items():
             setattr(row, name, value)
     session.flush()
+    revoke_outdated_invitations(session, act)
     view = get_association(session)
     log.append(session, act, "members:association:edited", "association", {"names": dict(view.names)})
     return view
@@ -234,8 +236,14 @@ def edit_member(
     is_new_address = address_key(row.contact_email) != address_key(member.contact_email)
     if is_new_address or row.contact_name not in {None, member.contact_name}:
         member.contact_changed_at = act.at
+        member.proposed_names = {
+            field: name for field, name in (member.proposed_names or {}).items() if name not in after
+        }
     for name, value in _to_column_values(row).items():
         setattr(member, name, value)
+    if is_new_address:
+        member.joined_at = None
+        revoke_outdated_invitations(session, act, member_id)
     session.flush()
     log.append(session, act, "members:member:edited", member.id, {"names": dict(member.names)})
     return member_view(member)

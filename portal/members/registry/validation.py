@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from functools import lru_cache
 from typing import Final
 
@@ -18,6 +18,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.kana import to_katakana
 from portal.identity.people.email_addresses import get_email_error
 from portal.lib.pdf.text.sequences import remove_joiners
+from portal.members.dto import MemberView
 from portal.members.names import OrderRule
 from portal.members.registry.printing import check_address, check_printable
 
@@ -53,6 +54,11 @@ class MemberRow:
     legal_name: str = ""
     contact_name: str | None = None
     contact_title: str | None = None
+
+    @classmethod
+    def from_view(cls, member: MemberView) -> MemberRow:
+        """Return the row that would leave a member as it is."""
+        return cls(**{field.name: getattr(member, field.name) for field in fields(cls)})
 
 
 def member_row(values: Mapping[str, str], *, weight: int = 1, default_country: str = "JP") -> MemberRow:

@@ -27,6 +27,7 @@ from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
 from portal.members.contacts import clear_initial_contact
 from portal.members.invitations import signers
+from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.member_merge import list_company_ids, map_merged_ids
 from portal.signoffs.models import Round
@@ -309,6 +310,7 @@ def _end_other_signers(
             clear_initial_contact(
                 session, old.member_id, old.email, sent.where(SignatureRequest.email_key == old.email_key)
             )
+            revoke_outdated_invitations(session, act, old.member_id)
 
 
 def _hand_over(

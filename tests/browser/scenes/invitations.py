@@ -11,7 +11,7 @@ from portal.core.actor import system_actor
 from portal.core.digest import hash_token
 from portal.core.permissions import Role
 from portal.members import service as members
-from portal.members.invitations.dto import message_key
+from portal.members.invitations.revocation import message_key
 from tests.browser.scenes.director import FORMS_WITH_REQUIRED_FIELDS, Director, check_navigation, send, staff
 from tests.browser.walk import Walker
 

@@ -1,0 +1,94 @@
+"""Invite the contacts of members: without a role at Standard assurance, and as signers at Strict."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor, require_permission, step_up_binding
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission, Role
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
+from portal.members.dto import InvitationView, MemberView
+from portal.members.invitations.overview import JoinState, JoinStatus, get_join_statuses
+from portal.members.invitations.revocation import can_join_without_account
+from portal.members.invitations.service import create_invitation, resend_invitation
+from portal.members.models import Member
+from portal.members.registry.service import list_members
+
+
+def list_contacts_to_invite(
+    session: Session, act: Actor, *, member_ids: Collection[str] | None = None
+) -> tuple[MemberView, ...]:
+    """Return the members among *member_ids* whose contact has yet to join.
+
+    Without *member_ids*, return all that have no invitation or an expired one. At Strict assurance the
+    actor's own address is left out, because users cannot give themselves a role.
+    """
+    require_permission(act, Permission.member_edit)
+    wanted = {
+        member_id
+        for member_id, status in get_join_statuses(session, act).items()
+        if (
+            status.needs_invitation
+            if member_ids is None
+            else member_id in member_ids and status.can_be_invited
+        )
+    }
+    own_key = None
+    if act.person_id and not can_join_without_account(session):
+        own_key = address_key(identity.get_people(session, [act.person_id])[act.person_id].email)
+    return tuple(
+        member
+        for member in list_members(session, act)
+        if member.id in wanted and address_key(member.contact_email) != own_key
+    )
+
+
+def digest_contacts(members: Iterable[MemberView]) -> str:
+    """Return the digest of a list of contacts, to which the step-up for inviting them is bound."""
+    return step_up_binding("contacts", *(member.id + member.digest for member in members))
+
+
+def invite_contacts(
+    session: Session, act: Actor, *, member_ids: Collection[str] | None = None
+) -> tuple[InvitationView, ...]:
+    """Email the contacts that `list_contacts_to_invite` returns. A pending invitation is resent.
+
+    At Strict assurance, raises `StepUpRequiredError` without a step-up for exactly these contacts.
+    """
+    # The locks keep two requests from inviting a contact twice, and an address from changing meanwhile.
+    session.execute(sa.select(Member.id).order_by(Member.id).with_for_update(key_share=True)).all()
+    members = list_contacts_to_invite(session, act, member_ids=member_ids)
+    roles = [] if can_join_without_account(session) else [Role.signatory]
+    binding = step_up_binding(digest_contacts(members))
+    require_permission(act, Permission.invitation_send, about=binding, to_look=not roles)
+    statuses = get_join_statuses(session, act)
+    return tuple(_invite(session, act, member, statuses[member.id], roles) for member in members)
+
+
+def _invite(
+    session: Session, act: Actor, member: MemberView, status: JoinStatus, roles: Collection[Role]
+) -> InvitationView:
+    current = status.main
+    # An expired offer of roles that was made elsewhere must not come back to life unseen.
+    can_resend = current.is_pending and (current.for_contact or current.state is not JoinState.expired)
+    if current.invitation_id and status.is_about_contact and can_resend:
+        return resend_invitation(session, act, invitation_id=current.invitation_id)
+    basis = member.contact_title or msg("Named as the company’s signer").render(act.language)
+    return create_invitation(
+        session,
+        act,
+        email=member.contact_email,
+        name=member.contact_name,
+        roles=roles,
+        member_id=member.id,
+        language="en" if member.country not in {"", "JP"} and "ja" not in member.names else None,
+        title={act.language: member.contact_title},
+        authority=basis if roles else "",
+        by_staff=True,
+        for_contact=True,
+    )

@@ -1,0 +1,130 @@
+"""Join through an invitation without roles, and decide on the company name that the contact proposed.
+
+Joining creates no user, seat or session. It is recorded on the member, because old invitations are deleted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission, Role
+from portal.core.state_machine import transition
+from portal.members.dto import MemberView
+from portal.members.invitations.answers import lock_open_invitation_by_token
+from portal.members.invitations.revocation import describe_invitation
+from portal.members.invitations.service import get_invitee_name_error
+from portal.members.models import INVITATION_MOVES, InvitationState, Member
+from portal.members.registry.service import edit_member, member_view
+from portal.members.registry.validation import MemberRow, get_member_row_errors
+from portal.members.seats.service import list_active_seats
+from portal.notifications import outbox
+
+
+def get_printed_names(member: MemberView) -> dict[str, str]:
+    """Return the names that a member has, keyed by ``name_en``, ``name_ja`` and ``legal_name``."""
+    names = {
+        "name_en": member.names.get("en"),
+        "name_ja": member.names.get("ja"),
+        "legal_name": member.legal_name,
+    }
+    return {field: name for field, name in names.items() if name}
+
+
+def _apply_names(member: MemberView, names: Mapping[str, str]) -> MemberRow:
+    return replace(
+        MemberRow.from_view(member),
+        names={language: names.get(f"name_{language}", name) for language, name in member.names.items()},
+        legal_name=names.get("legal_name", member.legal_name),
+    )
+
+
+def join_as_contact(
+    session: Session,
+    act: Actor,
+    *,
+    token: str,
+    name: str,
+    title: str,
+    company_names: Mapping[str, str] | None = None,
+) -> None:
+    """Accept an invitation without roles, once, and store the contact's name and job title.
+
+    *company_names* is keyed like `get_printed_names`. Any that differ are proposed to staff. Raises
+    `ValidationError`, or `Conflict` if the invitation is closed or offers a role.
+    """
+    invitation = lock_open_invitation_by_token(session, act, token)
+    if invitation.roles or invitation.member_id is None:
+        raise Conflict(msg("You need an account to accept this invitation."))
+    member = db.lock_row(session, Member, invitation.member_id)
+    view = member_view(member)
+    proposed = {
+        field: typed
+        for field, current in get_printed_names(view).items()
+        if (typed := (company_names or {}).get(field, "").strip()) not in {"", current}
+    }
+    name, title = name.strip(), title.strip()
+    _validate_details(view, name, title, proposed)
+    invitation.state = transition(
+        INVITATION_MOVES, invitation.state, InvitationState.accepted, describe_invitation(invitation)
+    )
+    invitation.answered_at = member.joined_at = act.at
+    member.contact_name, member.contact_title = name, title
+    if proposed:
+        member.proposed_names = proposed
+        _notify_staff(session, act, member, invitation.id)
+    log.append(session, act, "members:invitation:joined", invitation.id, {"member": member.id})
+
+
+def _validate_details(member: MemberView, name: str, title: str, proposed: Mapping[str, str]) -> None:
+    """Reject what the registry would, but only in the fields that the contact filled in."""
+    if problem := get_invitee_name_error(name):
+        raise ValidationError([FieldError("contact_name", problem)])
+    row = replace(_apply_names(member, proposed), contact_name=name, contact_title=title)
+    fields = {"contact_name", "contact_title", *proposed}
+    if problems := [error for error in get_member_row_errors(row) if error.where in fields]:
+        raise ValidationError(problems)
+
+
+def _notify_staff(session: Session, act: Actor, member: Member, invitation_id: str) -> None:
+    for seat in list_active_seats(session, None, Role.case_manager, Role.administrator):
+        outbox.enqueue_message(
+            session,
+            act,
+            key=f"members/name_proposed:{invitation_id}:{seat.id}",
+            to=seat.email,
+            language=seat.language,
+            template="members/name_proposed",
+            context={"reader": seat.person_name, "company": dict(member.names)},
+        )
+
+
+def decide_proposed_names(
+    session: Session, act: Actor, *, member_id: str, shown: Mapping[str, str], accept: bool
+) -> None:
+    """Accept or dismiss a member's proposed names. Raises `StaleDataError` unless they are those *shown*."""
+    require_permission(act, Permission.member_edit)
+    member = db.lock_row(session, Member, member_id)
+    if not shown or shown != member.proposed_names:
+        raise StaleDataError(
+            msg("Another user has changed this member’s details. Review the latest version.")
+        )
+    if accept:
+        view = member_view(member)
+        edit_member(
+            session,
+            act,
+            member_id=member_id,
+            row=_apply_names(view, shown),
+            shown=view.digest,
+            require_reading=False,
+        )
+    member.proposed_names = {}
+    log.append(session, act, "members:name:decided", member_id, {"accepted": accept})

@@ -1,0 +1,131 @@
+"""Work out how far each member has got with joining, in three statements for any number of members."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from enum import StrEnum
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor, require_permission
+from portal.core.permissions import Permission
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
+from portal.members.invitations.revocation import can_join_without_account
+from portal.members.models import INVITATION_MESSAGE_KEY, Invitation, InvitationState, Member, Seat
+from portal.notifications import outbox
+
+
+class JoinState(StrEnum):
+    """The state that Members shows for a company."""
+
+    not_invited = "not_invited"
+    invited = "invited"
+    failed = "failed"
+    expired = "expired"
+    declined = "declined"
+    joined = "joined"
+
+
+@dataclass(frozen=True)
+class _Progress:
+    """One person's state, with the invitation that it comes from, if any."""
+
+    state: JoinState
+    email: str
+    invitation_id: str | None = None
+    sent_at: datetime | None = None
+    for_contact: bool = False
+
+    @property
+    def is_pending(self) -> bool:
+        """Whether there is an invitation to resend or revoke."""
+        return self.state in {JoinState.invited, JoinState.failed, JoinState.expired}
+
+
+@dataclass(frozen=True)
+class JoinStatus:
+    """A member's progress. ``main`` is its contact's or, if the contact was not invited, a colleague's."""
+
+    contact_email: str
+    main: _Progress
+    other_invitations: tuple[_Progress, ...]
+    proposed_names: Mapping[str, str]
+
+    @property
+    def is_about_contact(self) -> bool:
+        """Whether ``main`` describes the contact."""
+        return address_key(self.main.email) == address_key(self.contact_email)
+
+    @property
+    def needs_invitation(self) -> bool:
+        """Whether "Invite all" includes the member."""
+        return bool(self.contact_email) and self.main.state in {JoinState.not_invited, JoinState.expired}
+
+    @property
+    def can_be_invited(self) -> bool:
+        """Whether the member has a contact who has yet to join."""
+        return bool(self.contact_email) and not (
+            self.is_about_contact and self.main.state is JoinState.joined
+        )
+
+
+def get_join_statuses(session: Session, act: Actor) -> dict[str, JoinStatus]:
+    """Return every current member's status by ID. At Strict assurance, only an account counts as joined."""
+    require_permission(act, Permission.member_read)
+    people = _load_progress(session, act.at)
+    is_standard = can_join_without_account(session)
+    query = sa.select(Member.id, Member.contact_email, Member.joined_at, Member.proposed_names)
+    statuses = {}
+    for member_id, email, joined_at, names in session.execute(query.where(Member.left_at.is_(None))):
+        if joined_at and is_standard:
+            people[member_id].insert(0, _Progress(JoinState.joined, email))
+        main = _choose_main(people[member_id], email)
+        others = tuple(person for person in people[member_id] if person.is_pending and person is not main)
+        statuses[member_id] = JoinStatus(email, main, others, names or {})
+    return statuses
+
+
+def _choose_main(people: Sequence[_Progress], contact_email: str) -> _Progress:
+    for person in people:
+        if address_key(person.email) == address_key(contact_email):
+            return person
+    colleagues = (person for person in people if person.state is not JoinState.declined)
+    return next(colleagues, _Progress(JoinState.not_invited, contact_email))
+
+
+def _load_progress(session: Session, at: datetime) -> defaultdict[str | None, list[_Progress]]:
+    """Return each member's users, followed by its pending and declined invitations, newest first."""
+    people: defaultdict[str | None, list[_Progress]] = defaultdict(list)
+    person = identity.people_subquery("seated")
+    users = sa.select(Seat.member_id, person.c.email).join_from(Seat, person, person.c.id == Seat.person_id)
+    for member_id, email in session.execute(users.where(Seat.ended_at.is_(None)).order_by(Seat.id)):
+        people[member_id].append(_Progress(JoinState.joined, email))
+    invitations = sa.select(
+        Invitation.id,
+        Invitation.member_id,
+        Invitation.email,
+        Invitation.state,
+        Invitation.sent_at,
+        Invitation.expires_at,
+        Invitation.for_contact,
+        outbox.select_message_state(INVITATION_MESSAGE_KEY).label("message_state"),
+    ).where(Invitation.state.not_in([InvitationState.accepted, InvitationState.revoked]))
+    for row in session.execute(invitations.order_by(Invitation.id.desc())):
+        people[row.member_id].append(
+            _Progress(_get_state(row, at), row.email, row.id, row.sent_at, row.for_contact)
+        )
+    return people
+
+
+def _get_state(invitation: Any, at: datetime) -> JoinState:
+    if invitation.state is not InvitationState.pending:
+        return JoinState.declined
+    if invitation.message_state in {"bounced", "failed"}:
+        return JoinState.failed
+    return JoinState.expired if at >= invitation.expires_at else JoinState.invited
