@@ -2,6 +2,7 @@
 
 import re
 from datetime import UTC, datetime
+from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -145,7 +146,7 @@ def test_confirmation_message_uses_newly_chosen_language(signed_in):
 
 
 def test_calendar_preference_applies_to_pages_immediately(signed_in):
-    year = datetime.now(UTC).year
+    year = datetime.now(ZoneInfo("Asia/Tokyo")).year
     assert f"{year}年" in signed_in.get("/account")
     signed_in.post("/account", **{**ACCOUNT, "calendar": "era"})
     page = signed_in.get("/account")
