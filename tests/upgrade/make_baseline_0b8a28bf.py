@@ -176,7 +176,7 @@ class Scenario:
         )
         self.worker.drain(self.act_as_staff().at)
 
-    def ask_to_sign(self, key: str) -> str:
+    def ask_to_sign(self, key: str, **fields: str) -> str:
         """Confirm a request through the sign-on link and return its ID."""
         signer = SIGNERS[key]
         visitor = Browser(self.app).open_page(self.manifest["sign_on_link"])
@@ -187,18 +187,19 @@ class Scenario:
             title="Chair",
             email=signer.email,
             logo=(io.BytesIO(draw_image("green" if key == "elm" else "maroon")), "logo.png"),
+            **fields,
         )
         visitor.submit_form(email_code=self.read_email(key, CODE_PATTERN))
         query = sa.select(SignOnRequest.id).where(SignOnRequest.email == signer.email)
         return db.fetch(lambda session: session.scalars(query).one())
 
-    def add_supporter(self, letter_id: str) -> str:
+    def add_supporter(self, letter_id: str, **fields: str) -> str:
         """Open the sign-on link, accept a request and return the sign-off's ID."""
         link = db.run(
             links.open_link, self.act_as_staff(), letter_id=letter_id, eligibility="Open to readers."
         )
         self.manifest["sign_on_link"] = link.path
-        request_id = self.ask_to_sign("elm")
+        request_id = self.ask_to_sign("elm", **fields)
         db.run(review.accept_requests, self.act_as_staff(), letter_id=letter_id, request_ids=[request_id])
         return db.fetch(lambda session: session.scalar(sa.select(Signoff.id).order_by(Signoff.at.desc())))
 

@@ -67,6 +67,7 @@ API_TREE: dict[str, Any] = {
     **{path: {} for path in ("/association/seats", "/authorities", "/letters", "/log/entries", "/messages")},
 }
 """API paths to record; nested paths are read once for the ID of each item of their parent."""
+WORKS_PATHS = ("/campaigns/{}/claims", "/campaigns/{}/submissions")
 
 
 def record_api(api: ApiClient, tree: dict[str, Any], parent_id: str = "") -> dict[str, Any]:
@@ -75,7 +76,9 @@ def record_api(api: ApiClient, tree: dict[str, Any], parent_id: str = "") -> dic
         path = template.format(parent_id)
         responses[path] = api.read_resource(path)
         for item in responses[path] if children else ():
-            responses |= record_api(api, children, item["id"])
+            absent = () if item.get("collects_works", True) else WORKS_PATHS
+            present = {child: nested for child, nested in children.items() if child not in absent}
+            responses |= record_api(api, present, item["id"])
     return responses
 
 

@@ -29,6 +29,7 @@ RECEIPT_KINDS = {
     "cbf6230": ("approve", "reservation", "abstain", "decline", "withdraw", "recorded"),
     "8d64eb5a": ("approve", "abstain", "unnamed"),
     "0b8a28bf": ("approve", "abstain", "supporter"),
+    "eaa2cad4": ("approve", "unnamed", "supporter"),
 }
 
 
@@ -61,7 +62,11 @@ def read_receipt(baseline, name):
 
 
 def test_every_release_has_a_baseline_with_receipts():
-    assert {path.name for path in BASELINES} == set(RECEIPT_KINDS) >= {"cbf6230", "8d64eb5a", "0b8a28bf"}
+    assert (
+        {path.name for path in BASELINES}
+        == set(RECEIPT_KINDS)
+        >= {"cbf6230", "8d64eb5a", "0b8a28bf", "eaa2cad4"}
+    )
 
 
 def test_baseline_is_small_and_has_no_local_paths(baseline):
