@@ -16,7 +16,14 @@ from portal import db
 from portal.campaigns.member_emails import configure_link_holders
 from portal.campaigns.sharing import configure_withheld_search
 from portal.config import Settings
-from portal.core.actor import Actor, FactorKind, StepUpProof, get_code_request_id, system_actor
+from portal.core.actor import (
+    Actor,
+    FactorKind,
+    StepUpProof,
+    get_code_request_id,
+    is_mailbox_session,
+    system_actor,
+)
 from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -98,9 +105,16 @@ def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
     granted = link_auth.find_role_for_url(session, act, view) if has_request_context() else None
     if granted is not None:
         return _build_requested_user(token, view, granted)
-    if get_code_request_id(view.factors) is not None:
-        return None  # Outside its request, a code session is anonymous.
-    seat, seats = members.seat_for_session(session, view.person_id, view.seat_id)
+    if get_code_request_id(view.factors) is None:
+        seat, seats = members.seat_for_session(session, view.person_id, view.seat_id)
+    elif (
+        is_mailbox_session(view.factors)
+        and has_request_context()
+        and request.endpoint in scope.MAILBOX_ENDPOINTS
+    ):
+        seat, seats = None, 0
+    else:
+        return None  # Outside its requests, a code session is anonymous.
     association = None if view.is_strong else members.find_association(session, act)
     return SignedInUser(
         token=token,
@@ -189,6 +203,7 @@ def verify_step_up(
 ) -> tuple[StepUpProof, str]:
     """Verify the step-up credentials *given* for one action. Return the proof and the session's new token."""
     if request_id := get_code_request_id(act.factors):
+        request_id = act.grant.request_id if act.grant else request_id  # A mailbox session has several.
         if not given["code"]:
             db.run(codes.send_request_code, act, request_id=request_id)
             raise ValidationError(

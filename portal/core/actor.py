@@ -47,11 +47,23 @@ class Factor:
     detail: Mapping[str, str] = field(default_factory=dict)
 
 
+SIGN_IN_PAGE: Final = "sign-in-page"
+"""Replaces the request's id in the factor of a code from the sign-in page.
+
+Every limit on code sessions therefore applies to it, and an older version grants it nothing.
+"""
+
+
 def get_code_request_id(factors: Iterable[Factor]) -> str | None:
     """Return the id of the signature request whose emailed code is among *factors*, if any."""
     return next(
         (factor.detail["request"] for factor in factors if factor.kind is FactorKind.email_code), None
     )
+
+
+def is_mailbox_session(factors: Iterable[Factor]) -> bool:
+    """Return True if *factors* are those of a session opened with a code from the sign-in page."""
+    return get_code_request_id(factors) == SIGN_IN_PAGE
 
 
 @dataclass(frozen=True)

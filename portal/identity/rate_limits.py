@@ -3,9 +3,11 @@
 Counters are stored in the database, so they apply across workers, nodes and restarts. An attempt is counted
 *before* it is checked, so concurrent guesses cannot exceed the limit.
 
-Sign-in attempts are counted per account and subnet, and per source network. Only second-factor attempts from
-unfamiliar subnets are counted per account alone; otherwise anyone could lock a user out by failing on
-purpose. `LIMITS` defines all limits; in its keys, ``corner`` is the subnet and ``site`` the wider network.
+Sign-in attempts are counted per account and subnet, and per source network. Only emailed codes, and
+second-factor attempts from unfamiliar subnets, are counted per account alone; otherwise anyone could lock a
+user out by failing on purpose.
+
+`LIMITS` defines all limits; in its keys, ``corner`` is the subnet and ``site`` the wider network.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import RateLimitExceeded
-from portal.core.i18n.messages import msg_plural
+from portal.core.i18n.messages import msg, msg_plural
 from portal.identity.models import Throttle
 
 WINDOW: Final = timedelta(hours=1)
@@ -35,7 +37,8 @@ class RateLimitBucket:
     """A rate-limit rule: *free* undelayed attempts per *window*, counted by the key parts named in *by*.
 
     After those, each attempt delays the next by 1, 2, 4, ... seconds, up to *longest*. With *strangers*,
-    attempts from a subnet that the person has signed in from before are not counted.
+    attempts from a subnet that the person has signed in from before are not counted. With *is_cap*, no
+    further attempt is accepted until the window ends.
     """
 
     kind: str
@@ -44,9 +47,11 @@ class RateLimitBucket:
     window: timedelta = WINDOW
     longest: timedelta = MAX_BACKOFF
     strangers: bool = False
+    is_cap: bool = False
 
 
 _MINUTE: Final = timedelta(minutes=1)
+_DAY: Final = timedelta(days=1)
 
 LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
     # POST /sign-in (password). There is no per-account limit: a good password cannot be guessed online, and
@@ -81,6 +86,17 @@ LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
     "code-guess": (
         RateLimitBucket("code-guess", ("request",), 5),
         RateLimitBucket("code-guess-from", ("site",), 50),
+    ),
+    # POST /sign-in/code. Anyone can use up an address's allowance, so personal links have separate counters.
+    "sign-in-code-email": (
+        RateLimitBucket("sign-in-code-email", ("account", "corner"), 3),
+        RateLimitBucket("sign-in-code-email-from", ("site",), 50),
+        RateLimitBucket("sign-in-code-email-day", ("account",), 10, _DAY, 2 * _DAY, is_cap=True),
+    ),
+    "sign-in-code-guess": (
+        RateLimitBucket("sign-in-code-guess", ("account", "corner"), 5),
+        RateLimitBucket("sign-in-code-guess-from", ("site",), 50),
+        RateLimitBucket("sign-in-code-guess-day", ("account",), 20, _DAY, 2 * _DAY, is_cap=True),
     ),
     # POST /sign-on/…, which emails a code to any address. One office may send many, and a letter thousands.
     "sign-on": (
@@ -119,6 +135,7 @@ class RateLimit:
     free: int
     window: timedelta = WINDOW
     longest: timedelta = MAX_BACKOFF
+    is_cap: bool = False
 
     @property
     def key(self) -> str:
@@ -140,6 +157,7 @@ def get_rate_limits(name: str, act: Actor, *, known: bool = False, **parts: str)
             bucket.free,
             bucket.window,
             bucket.longest,
+            bucket.is_cap,
         )
         for bucket in LIMITS[name]
         if not (bucket.strangers and known)
@@ -190,6 +208,11 @@ def _get_remaining_delay(row: Throttle, limit: RateLimit, at: datetime) -> timed
 
 def _rate_limit_error(delay: timedelta) -> RateLimitExceeded:
     seconds = max(1, -(-delay // timedelta(seconds=1)))
+    if delay > MAX_BACKOFF:
+        return RateLimitExceeded(
+            msg("Too many attempts for this address. Use your personal link, or try again tomorrow."),
+            wait=timedelta(seconds=seconds),
+        )
     return RateLimitExceeded(
         msg_plural(
             "Too many attempts. Try again in %(n)s second.",
@@ -216,9 +239,13 @@ def count_attempt(session: Session, act: Actor, *, limits: Iterable[RateLimit]) 
             raise _rate_limit_error(delay)
         window_start, count = act.at, 1
         # A window that starts in the future means that the clock was set back.
-        if row is not None and timedelta() <= act.at - row.window_start <= limit.window:
+        # A cap survives that, because concurrent requests also arrive out of order.
+        earliest = -limit.window if limit.is_cap else timedelta()
+        if row is not None and earliest <= act.at - row.window_start <= limit.window:
             window_start, count = row.window_start, row.count + 1
         wait = compute_backoff(count, limit.free, limit.longest)
+        if wait and limit.is_cap:
+            wait = window_start + limit.window - act.at
         # If two first attempts race, the second INSERT fails and `db.run` repeats its use case.
         store = _insert_counter if row is None else _update_counter
         store(session, limit.key, window_start, count, None if wait is None else act.at + wait)

@@ -40,6 +40,11 @@ def store(entries: Iterable[StoredSession]) -> None:
     cookie[_KEY] = [list(entry) for entry in entries]
 
 
+def has_used_code() -> bool:
+    """Return True if the browser last signed in with an emailed code, from a link or the sign-in page."""
+    return _KEY in cookie
+
+
 def get_active_token() -> str | None:
     """Return the token, of any kind of session, from which the user is loaded."""
     return cookie.get(_ACTIVE_KEY)

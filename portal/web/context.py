@@ -12,7 +12,14 @@ from flask import g, request
 from flask_babel import force_locale, get_locale, refresh
 from flask_login import UserMixin, current_user, login_user
 
-from portal.core.actor import SECOND_FACTORS, Actor, Factor, RequestGrant, get_code_request_id
+from portal.core.actor import (
+    SECOND_FACTORS,
+    Actor,
+    Factor,
+    RequestGrant,
+    get_code_request_id,
+    is_mailbox_session,
+)
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import SOURCE_LANGUAGE, msg
 from portal.core.ids import new_id
@@ -82,6 +89,11 @@ class SignedInUser(UserMixin):  # type: ignore[misc]  # flask-login ships no typ
     def is_code_session(self) -> bool:
         """Whether the session was opened with an emailed code."""
         return get_code_request_id(self.factors) is not None
+
+    @property
+    def is_mailbox_session(self) -> bool:
+        """Whether that code came from the sign-in page, so that the session is not tied to one link."""
+        return is_mailbox_session(self.factors)
 
     @property
     def is_strong(self) -> bool:

@@ -59,7 +59,7 @@ def _leads_to_code() -> bool:
     endpoint = request.endpoint or ""
     if get_endpoint_access(endpoint) == PUBLIC:
         return hasattr(current_app.view_functions[endpoint], "needs_emailed_code")
-    return bool(code_sessions.list_stored())
+    return code_sessions.has_used_code()
 
 
 def _is_same_origin() -> bool:

@@ -79,6 +79,23 @@ class ResumeForm(CodeForm):
         return load_saved_form(self.kept.data)
 
 
+class SignInCodeForm(ResumeForm):
+    """The address that asks for a code on the sign-in page, and then the code."""
+
+    template = "signoffs/sign_in_code.html"
+
+    email = StringField(
+        _l("Work email"),
+        [InputRequired()],
+        filters=[lambda email: (email or "").strip()],
+        id="code-email",
+        render_kw={"autocomplete": "email", "type": "email", "inputmode": "email"},
+    )
+    email_code = StringField(
+        _l("Ten-digit code"), render_kw={"autocomplete": "one-time-code", "inputmode": "numeric"}
+    )
+
+
 class ColleagueForm(Form):
     """The colleague who should sign, or upload the works list."""
 

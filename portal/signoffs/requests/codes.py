@@ -16,7 +16,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, Factor, FactorKind
+from portal.core.actor import Actor, Factor, FactorKind, is_mailbox_session
 from portal.core.encryption import get_current_secret
 from portal.core.errors import FieldError, Forbidden, ValidationError
 from portal.core.i18n.messages import msg
@@ -36,6 +36,7 @@ MAX_WRONG_CODES: Final = 20
 WRONG_CODE_MESSAGE: Final = msg(
     "The code is incorrect or has expired. Use the latest code or request a new one."
 )
+NO_CODE_MESSAGE: Final = msg("You cannot use an emailed code here. Sign in to continue.")
 
 Result = TypeVar("Result")
 _CodeHolder = SignatureRequest | SignOnRequest
@@ -68,11 +69,16 @@ def email_code(session: Session, act: Actor, row: _CodeHolder, context: Mapping[
     """Replace the row's code and queue the email, with *context*. The caller limits the rate."""
     code = f"{secrets.randbelow(10**6):06}"
     row.code_hash, row.code_sent_at = _hash_code(row, code), act.at
+    queue_code_email(session, act, row.email, code, context)
+
+
+def queue_code_email(session: Session, act: Actor, to: str, code: str, context: Mapping[str, Any]) -> None:
+    """Queue the email that delivers a code."""
     outbox.enqueue_message(
         session,
         act,
         key=f"signoffs/code:{new_id()}",
-        to=row.email,
+        to=to,
         language=act.language,
         template="signoffs/code",
         context={**context, "minutes": CODE_LIFETIME // timedelta(minutes=1)},
@@ -119,7 +125,9 @@ def renew_code_session(
 
     def renew(session: Session, act: Actor, row: SignatureRequest) -> tuple[Factor, identity.SessionGrant]:
         factor = _build_factor(act, row)
-        return factor, identity.rotate_session(session, act, token=session_token, factors=[factor])
+        # The first factor decides what a session reaches, so a mailbox session keeps it.
+        factors = [act.factors[0], factor] if is_mailbox_session(act.factors) else [factor]
+        return factor, identity.rotate_session(session, act, token=session_token, factors=factors)
 
     return _use_code(act, request_id, code, renew)
 
@@ -151,7 +159,7 @@ def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> tupl
     row, own = links.load_request(session, act, request_id, lock=True)
     stage = case.choose_stage(session, act.at, row, act.grant.letter_id if act.grant else None, own=own)
     if links.list_needing_sign_in(session, [row], stage):
-        raise Forbidden(msg("You cannot use an emailed code here. Sign in to continue."))
+        raise Forbidden(NO_CODE_MESSAGE)
     if row.wrong_codes >= MAX_WRONG_CODES:
         raise Forbidden(msg("Too many incorrect codes. Ask the association for a new link."))
     return row, stage

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, RequestGrant, get_code_request_id
+from portal.core.actor import Actor, RequestGrant, get_code_request_id, is_mailbox_session
 from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -56,7 +56,10 @@ def find_granted_role(
     The role is for the case's letter *letter_id*, or else for the one that the request's links lead to.
     """
     row = db.get_row(session, SignatureRequest, request_id)
-    if row is None or row.email_key != address_key(user.email) or not links.is_valid(session, act, row):
+    if row is None or row.email_key != address_key(user.email):
+        return None
+    uses_link = not is_mailbox_session(user.factors)
+    if not (links.is_valid(session, act, row) if uses_link else links.is_current(session, row)):
         return None
     stage = case.choose_stage(session, act.at, row, letter_id)
     if stage.assurance is Assurance.strict or not _is_strong_enough(session, row, user, stage):
@@ -68,7 +71,7 @@ def find_granted_role(
         stage.letter_id,
         row.for_works,
         stage.for_supporter,
-        bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, row, stage),
+        bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, row, stage) if uses_link else None,
     )
     asked = case.get_letter_request(session, row, stage.letter_id)
     title = asked.title if asked.declared_at else ""

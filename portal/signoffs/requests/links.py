@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Actor
+from portal.core.actor import Actor, is_mailbox_session
 from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
@@ -50,19 +50,28 @@ class Purpose(Enum):
 
 
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:
-    """Return True unless the request has ended, all its links have expired, or its member has left."""
+    """Return True unless the request has ended, all its links have expired, or its member has left.
+
+    Expiry does not apply to the request under which a mailbox session acts, because that uses no link.
+    """
     return find_valid_stage(session, act, row) is not None
 
 
 def find_valid_stage(session: Session, act: Actor, row: SignatureRequest) -> Stage | None:
     """Return the stage of the request's own letter, or None unless it `is_valid`."""
-    if not _query_current(session, row.id) or has_left(session, row.member_id):
+    if not is_current(session, row):
         return None
     stage = get_request_stage(session, row)
-    if _has_recent_deadline(session, act, row, stage):
+    needs_no_link = is_mailbox_session(act.factors) and act.grant and act.grant.request_id == row.id
+    if needs_no_link or _has_recent_deadline(session, act, row, stage):
         return stage
     last_sent = sa.select(sa.func.max(SignatureLink.sent_at)).where(SignatureLink.request_id == row.id)
     return stage if _is_recent(act, session.scalar(last_sent)) else None
+
+
+def is_current(session: Session, row: SignatureRequest) -> bool:
+    """Return True unless the request has ended or its member has left. Its links may have expired."""
+    return bool(_query_current(session, row.id)) and not has_left(session, row.member_id)
 
 
 @db.prepared_query
@@ -149,7 +158,8 @@ def list_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], sta
     return {
         row.id
         for row in rows
-        if all_must_sign_in or _has_stronger_sign_in(session, row, merged.get(row.member_id, row.member_id))
+        if all_must_sign_in
+        or has_stronger_sign_in(session, row.email, merged.get(row.member_id, row.member_id))
     }
 
 
@@ -158,10 +168,11 @@ def needs_second_factor(session: Session, stage: Stage) -> bool:
     return members.get_association(session).second_factor_for_all and not stage.for_supporter
 
 
-def _has_stronger_sign_in(session: Session, row: SignatureRequest, company_id: str) -> bool:
-    if identity.is_covered_by_sso(session, member_id=company_id, email=row.email):
+def has_stronger_sign_in(session: Session, email: str, company_id: str) -> bool:
+    """Return True if the address has a second factor or single sign-on, or its account is disabled."""
+    if identity.is_covered_by_sso(session, member_id=company_id, email=email):
         return True
-    person = identity.find_person(session, row.email)
+    person = identity.find_person(session, email)
     return person is not None and (
         person.disabled
         or identity.has_second_factor(session, person.id)

@@ -160,6 +160,8 @@ def _is_replaced() -> sa.ColumnElement[bool]:
 
 IS_CURRENT: Final = SignatureRequest.revoked_at.is_(None) & ~_is_replaced()
 """The condition that a request has not been revoked, and that its signer has not been replaced."""
+CASE_ID: Final = _select_case(SignatureRequest.__table__)
+"""The id of a request's campaign."""
 
 
 class SignatureLink(Base):

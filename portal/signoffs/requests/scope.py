@@ -23,6 +23,9 @@ from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance
 LINK_ENDPOINT_PREFIX: Final = "signoffs.link"
 """The endpoints under ``/sign/<token>``."""
 
+MAILBOX_ENDPOINTS: Final = frozenset({"desk.home", "shell.switch", "identity.sign_out"})
+"""The endpoints at which a mailbox session is signed in without any role."""
+
 _RECORD_ENDPOINTS: Final[Mapping[str, str]] = {
     "signoffs": (
         "letter show sign withdraw lift object_to receipt receipt_json receipt_proof receipt_paper "
@@ -165,8 +168,13 @@ def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assuran
     association = members.find_association(session, None)
     if association is None or association.assurance is Assurance.strict:
         return Assurance.strict
-    campaign_id = _find_in_url(session, "campaign_id", arguments)
+    campaign_id = find_campaign_id(session, arguments)
     return get_campaign_assurance(session, campaign_id) if campaign_id else Assurance.standard
+
+
+def find_campaign_id(session: Session, arguments: Mapping[str, Any]) -> str | None:
+    """Return the id of the campaign that a URL refers to, if any."""
+    return _find_in_url(session, "campaign_id", arguments)
 
 
 def find_member_and_letter(session: Session, arguments: Mapping[str, Any]) -> tuple[str | None, str | None]:

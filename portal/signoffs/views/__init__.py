@@ -15,6 +15,7 @@ from portal.signoffs.views import (
     resume,
     round_changes,
     rounds,
+    sign_in,
     signers,
     works,
 )
@@ -37,6 +38,7 @@ __all__ = [
     "resume",
     "round_changes",
     "rounds",
+    "sign_in",
     "signers",
     "voiding",
     "works",

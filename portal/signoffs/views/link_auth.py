@@ -11,14 +11,14 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Actor, RequestGrant, get_code_request_id
+from portal.core.actor import Actor, RequestGrant, get_code_request_id, is_mailbox_session
 from portal.core.errors import FieldError, PortalError
 from portal.identity import service as identity
 from portal.identity.views.login import start_browser_session
 from portal.identity.views.security import resolve_link_token
 from portal.members.invitations.signers import is_supporter
 from portal.signoffs.forms.links import CodeForm
-from portal.signoffs.requests import codes, grants, links, scope
+from portal.signoffs.requests import codes, grants, links, mailbox, scope
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.views.unsent_answers import UNSENT_ANSWERS_KEY
@@ -30,7 +30,9 @@ from portal.web.form_errors import to_form_errors
 from portal.web.forms import SEAT_FIELD
 
 _COOKIE_KEY: Final = "signature_request"
-"""The request whose link an ordinary session last opened. It selects a role and proves nothing."""
+"""The request that an ordinary or mailbox session last used. It selects a role and proves nothing."""
+_SIGNER_PARAMETER: Final = "signer"
+"""The query parameter with which Your letters selects a request. It proves nothing either."""
 
 
 def load_link(token: str) -> LinkView:
@@ -125,11 +127,14 @@ def find_stored_session() -> StoredSession | None:
 def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) -> grants.GrantedRole | None:
     """Return the role that a signature request gives *user* at the current URL, if any.
 
-    A code session has the request that it was opened with. An ordinary session takes a request's role by
-    opening its link, and returns to its own seat by opening a page outside the request's scope.
+    A link's code session has the request that it was opened with, and a mailbox session any that fits the
+    URL. An ordinary session takes a request's role by opening its link or choosing it in Your letters, and
+    returns to its own seat by opening a page outside the request's scope.
     """
     endpoint, arguments = request.endpoint or "", request.view_args or {}
     code_request_id = get_code_request_id(user.factors)
+    if is_mailbox_session(user.factors) or (code_request_id is None and _SIGNER_PARAMETER in request.args):
+        return _choose_role(session, act, user)
     request_id = code_request_id or cookie.get(_COOKIE_KEY)
     if code_request_id is None and endpoint.startswith(scope.LINK_ENDPOINT_PREFIX):
         request_id = links.find_request_id(session, arguments.get("token", ""))
@@ -145,6 +150,36 @@ def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) 
     is_own_page = endpoint == "desk.home" or get_endpoint_access(endpoint) not in {None, PUBLIC}
     if is_own_page and not is_polling_request():
         cookie.pop(_COOKIE_KEY, None)
+    return None
+
+
+def _choose_role(session: Session, act: Actor, user: identity.SessionView) -> grants.GrantedRole | None:
+    """Return the role, among those that need no link, in whose scope the URL is.
+
+    One person may sign for two companies. A request named in the URL excludes the others. Otherwise the
+    form's own is preferred, then that of the company and the letter in the URL, then the one used last.
+    """
+    endpoint, arguments = request.endpoint or "", request.view_args or {}
+    is_in_case = endpoint in scope.ALLOWED_ENDPOINTS or endpoint.startswith(scope.LINK_ENDPOINT_PREFIX)
+    if not is_in_case or endpoint in scope.MAILBOX_ENDPOINTS:
+        return None
+    member_id, letter_id = scope.find_member_and_letter(session, arguments)[0], _find_shown_letter(session)
+    campaign_id = scope.find_campaign_id(session, arguments)
+    roles = mailbox.find_roles(session, act, user, campaign_id=campaign_id, letter_id=letter_id)
+    roles.sort(
+        key=lambda role: (
+            role.grant.request_id != request.form.get(SEAT_FIELD),
+            role.member_id != member_id,
+            role.grant.letter_id != letter_id,
+            role.grant.request_id != cookie.get(_COOKIE_KEY),
+        )
+    )
+    for role in roles:
+        is_wanted = request.args.get(_SIGNER_PARAMETER) in {None, role.grant.request_id}
+        if is_wanted and scope.is_in_scope(session, role.grant, endpoint, arguments):
+            if cookie.get(_COOKIE_KEY) != role.grant.request_id:
+                cookie[_COOKIE_KEY] = role.grant.request_id
+            return role
     return None
 
 

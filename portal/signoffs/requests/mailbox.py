@@ -1,0 +1,158 @@
+"""Mailbox sessions: who can get a code from the sign-in page, and the cases that their session reaches.
+
+Such a session stores no rights. On every request it takes the role of one of the signature requests that are
+currently addressed to its mailbox.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import NamedTuple
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import SIGN_IN_PAGE, Actor, Factor, FactorKind, is_mailbox_session
+from portal.core.assurance import Assurance
+from portal.core.errors import FieldError, Forbidden, ValidationError
+from portal.identity import service as identity
+from portal.identity.login import emailed_codes
+from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.members import service as members
+from portal.members.contact_lookup import query_contacts
+from portal.members.member_merge import get_company_id
+from portal.signoffs.requests import codes, links
+from portal.signoffs.requests.grants import GrantedRole, find_granted_role
+from portal.signoffs.requests.models import CASE_ID, SignatureRequest
+from portal.signoffs.requests.stage import get_request_stage
+
+
+class _Recipient(NamedTuple):
+    email: str
+    name: str
+
+
+def accepts_codes(session: Session) -> bool:
+    """Return True unless the association requires more than an emailed code of every member."""
+    association = members.find_association(session, None)
+    return bool(
+        association and association.assurance is Assurance.standard and not association.second_factor_for_all
+    )
+
+
+def send_code(session: Session, act: Actor, *, email: str) -> str:
+    """Email a code if the address may use one, and return the token that the browser must present with it.
+
+    Neither the result nor the errors, `ValidationError` and `RateLimitExceeded`, show whose address it is.
+    """
+    if error := get_email_error(email):
+        raise ValidationError([FieldError("email", error)])
+    browser_token, code = emailed_codes.issue_code(session, act, email=email, valid_for=codes.CODE_LIFETIME)
+    if recipient := _find_recipient(session, email):
+        context = {"member": None, "reader": "", "for_sign_in": True}
+        codes.queue_code_email(session, act, recipient.email, code, context)
+    return browser_token
+
+
+def sign_in(act: Actor, *, email: str, browser_token: str, code: str) -> identity.SessionGrant:
+    """Verify a code and open a mailbox session. Runs its own transactions, so that a wrong guess is counted.
+
+    Raises `ValidationError` for a wrong, used or expired code, `RateLimitExceeded`, and `Forbidden`.
+    """
+    if not db.run(emailed_codes.consume_code, act, email=email, browser_token=browser_token, code=code):
+        raise ValidationError([FieldError("email_code", codes.WRONG_CODE_MESSAGE)])
+    return db.run(open_session, act, email=email)
+
+
+def open_session(session: Session, act: Actor, *, email: str) -> identity.SessionGrant:
+    """Open a mailbox session for an address that the caller has verified.
+
+    An account without a password is created if there is none. Raises `Forbidden` if a code is not enough.
+    """
+    recipient = _find_recipient(session, email)
+    if recipient is None:
+        raise Forbidden(codes.NO_CODE_MESSAGE)
+    person = identity.find_person(session, email) or identity.create_person(
+        session, act, email=recipient.email, name=recipient.name, language=act.language
+    )
+    factor = Factor(FactorKind.email_code, act.at, {"request": SIGN_IN_PAGE})
+    return identity.open_session(session, act, person_id=person.id, factors=[factor])
+
+
+def _find_recipient(session: Session, email: str) -> _Recipient | None:
+    """Return the signer or member's contact at this address, unless a code is not enough for them."""
+    person = identity.find_person(session, email)
+    if not accepts_codes(session) or (person and not _is_same_mailbox(person.email, email)):
+        return None
+    for row, _campaign_id in _list_requests(session, email):
+        if links.is_current(session, row) and not links.list_needing_sign_in(
+            session, [row], get_request_stage(session, row)
+        ):
+            return _Recipient(row.email, row.name)
+    for member_id, address, name in query_contacts(session, email.lower()):
+        if not links.has_stronger_sign_in(session, address, member_id):
+            return _Recipient(address, name or address.partition("@")[0])
+    return None
+
+
+def _list_requests(session: Session, email: str) -> list[tuple[SignatureRequest, str]]:
+    """Return the address's requests to sign, current or not, with their campaign ids, newest first."""
+    query = sa.select(SignatureRequest, CASE_ID).where(
+        SignatureRequest.email_key == address_key(email), ~SignatureRequest.for_works
+    )
+    rows = session.execute(query.order_by(SignatureRequest.id.desc()))
+    return [(row, campaign_id) for row, campaign_id in rows if _is_same_mailbox(row.email, email)]
+
+
+def _is_same_mailbox(first: str, second: str) -> bool:
+    """Ignore only case. `address_key` also equates domains that can have different owners, as ß and ss do."""
+    return first.lower() == second.lower()
+
+
+def find_roles(
+    session: Session,
+    act: Actor,
+    user: identity.SessionView,
+    *,
+    campaign_id: str | None = None,
+    letter_id: str | None = None,
+) -> list[GrantedRole]:
+    """Return the roles that a session can take without a link, in one campaign or in all, newest first.
+
+    A case is left out if the signer's links were replaced after the session started. A session that was not
+    opened with a code is limited to the companies of which the person is a user.
+    """
+    requests = _list_requests(session, user.email)
+    replaced = {
+        (case_id, get_company_id(session, row.member_id))
+        for row, case_id in requests
+        if row.revoked_at is not None and row.revoked_at >= user.created_at
+    }
+    granted = (
+        find_granted_role(session, act, request_id=row.id, user=user, letter_id=letter_id)
+        for row, case_id in requests
+        if campaign_id in {None, case_id}
+    )
+    roles = [role for role in granted if role and (role.grant.campaign_id, role.member_id) not in replaced]
+    if is_mailbox_session(user.factors):
+        return roles
+    own_ids = {seat.member_id for seat in members.list_person_seats(session, user.person_id)}
+    return [role for role in roles if role.member_id in own_ids]
+
+
+def list_roles(session: Session, act: Actor, *, token: str) -> list[GrantedRole]:
+    """Return one role for each case and company that the session reaches, newest first.
+
+    A URL selects one with ``?signer=`` and the id of its request.
+    """
+    user = identity.load_session(session, token, act.at, touch=False)
+    newest: dict[tuple[str, str], GrantedRole] = {}
+    for role in find_roles(session, act, user) if user else ():
+        newest.setdefault((role.grant.campaign_id, role.member_id), role)
+    return list(newest.values())
+
+
+def act_as(act: Actor, role: GrantedRole) -> Actor:
+    """Return the actor with one of the session's roles in place of its own."""
+    return replace(act, member_id=role.member_id, roles=frozenset({role.role}), grant=role.grant)

@@ -1,0 +1,84 @@
+"""Sign in with an emailed code from the sign-in page."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from flask import g, redirect, render_template, request, url_for
+from flask import session as cookie
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.errors import PortalError, RateLimitExceeded
+from portal.identity import service as identity
+from portal.identity.views.login import render_saved_form, start_browser_session
+from portal.signoffs.forms.links import SignInCodeForm
+from portal.signoffs.requests import mailbox
+from portal.signoffs.views.base import bp
+from portal.signoffs.views.unsent_answers import UNSENT_ANSWERS_KEY
+from portal.web import code_sessions
+from portal.web.access import public
+from portal.web.context import current_actor
+from portal.web.csrf import needs_emailed_code
+from portal.web.form_errors import to_form_errors
+from portal.web.parameters import validate_local_path
+from portal.web.responses import add_retry_after
+
+_BROWSER_TOKEN_KEY: Final = "sign_in_code"  # noqa: S105 - the name of a cookie entry
+
+
+@bp.app_template_global("build_code_form")
+def _build_code_form(next_path: str | None, kept: str | None) -> SignInCodeForm | None:
+    """Return the form with which a sign-in page offers a code, or None if the association accepts none."""
+    return (
+        SignInCodeForm(formdata=None, next=next_path, kept=kept) if db.fetch(mailbox.accepts_codes) else None
+    )
+
+
+@public(bp, "/sign-in/code", ("GET", "POST"))
+@needs_emailed_code
+def sign_in_code() -> ResponseReturnValue:
+    """Email a code, or check it and continue to Your letters, the requested page or an interrupted form."""
+    if request.method == "GET":
+        return redirect(url_for("identity.sign_in"), 303)
+    form = SignInCodeForm()
+    try:
+        if form.email_code.raw_data and request.form.get("do") != "resend":
+            return _enter_code(form)
+        cookie[_BROWSER_TOKEN_KEY] = db.run(mailbox.send_code, current_actor(), email=form.email.data)
+    except PortalError as error:
+        status = error.status if isinstance(error, RateLimitExceeded) else 422
+        return add_retry_after((_render_page(form, error), status), error)
+    return _render_page(form)
+
+
+def _enter_code(form: SignInCodeForm) -> ResponseReturnValue:
+    grant = mailbox.sign_in(
+        current_actor(),
+        email=form.email.data,
+        browser_token=cookie.get(_BROWSER_TOKEN_KEY, ""),
+        code=form.email_code.data or "",
+    )
+    start_mailbox_session(grant)
+    if saved := form.saved:
+        return render_saved_form(saved)
+    return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
+
+
+def start_mailbox_session(grant: identity.SessionGrant) -> None:
+    """Sign this browser in to a session from `mailbox.open_session`, keeping any unsent answers."""
+    unsent = cookie.get(UNSENT_ANSWERS_KEY, {})
+    start_browser_session(grant)
+    cookie[UNSENT_ANSWERS_KEY] = unsent
+    code_sessions.store([])  # Marks the browser as one that uses codes.
+    g.pop("_login_user", None)  # Reload the user from the new session.
+
+
+def _render_page(form: SignInCodeForm, error: PortalError | None = None) -> str:
+    form.email_code.data = ""
+    return render_template(
+        form.template,
+        form=form,
+        problems=to_form_errors(error) if error else (),
+        awaits_code=error is None or bool(form.email_code.raw_data),
+    )

@@ -1,0 +1,173 @@
+"""The limits on a code from the sign-in page, and the cases that its session reaches."""
+
+from dataclasses import replace
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.actor import Factor, FactorKind
+from portal.core.errors import Forbidden, RateLimitExceeded, ValidationError
+from portal.core.permissions import Permission
+from portal.identity import service as identity
+from portal.members.models import Member
+from portal.signoffs.requests import grants, links, mailbox
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.models import SignatureRequest
+from tests.application.rows import insert
+from tests.signoffs.requests.helpers import (
+    EMAIL,
+    anonymous_actor,
+    configure,
+    create_account,
+    manage,
+    open_vote,
+    send_request,
+    start_code_session,
+)
+from tests.support.scenarios.link_signer import read_secrets
+from tests.support.sessions import ensure_authenticator
+
+
+def visitor(network=0, **later):
+    return replace(anonymous_actor(**later), address=f"192.0.2.{network}")
+
+
+def ask(email=EMAIL, act=None):
+    """Request a code, and return the arguments of `sign_in`. The code is None if none was ever emailed."""
+    browser_token = db.run(mailbox.send_code, act or visitor(), email=email)
+    sent = read_secrets("signoffs/code", email.lower())
+    return {"email": email, "browser_token": browser_token, "code": sent[-1]["code"] if sent else None}
+
+
+def sign_in(email=EMAIL, **later):
+    return mailbox.sign_in(visitor(**later), **ask(email, visitor(**later)))
+
+
+def list_companies(grant):
+    return [role.member_id for role in db.read(mailbox.list_roles, visitor(), token=grant.token)]
+
+
+def update(model, *where, **values):
+    statement = sa.update(model).where(*where).values(**values)
+    db.run(lambda session, _act: session.execute(statement).close(), visitor())
+
+
+def test_code_has_ten_digits_and_works_once_for_ten_minutes_for_its_browser_and_address(vote):
+    send_request(vote)
+    send_request(vote, "other@company.example", member=1)
+    own, strangers = ask(EMAIL.upper()), ask()
+    assert len(own["code"]) == 10
+    for act, change in (
+        (visitor(), {"browser_token": strangers["browser_token"]}),
+        (visitor(), {"email": "other@company.example"}),
+        (visitor(minutes=10), {}),
+    ):
+        with pytest.raises(ValidationError):
+            mailbox.sign_in(act, **own | change)
+    assert list_companies(mailbox.sign_in(visitor(), **own)) == [vote.member_ids[0]]
+    with pytest.raises(ValidationError):
+        mailbox.sign_in(visitor(), **own)
+
+
+def test_twenty_wrong_guesses_lock_the_address_for_a_day_but_not_its_link(vote):
+    token = send_request(vote)
+    for number in range(20):
+        if number % 10 == 9:
+            sign_in()  # Neither a new code nor a correct one resets the count.
+        email = EMAIL.upper() if number % 2 else EMAIL
+        with pytest.raises(ValidationError):  # Concurrent requests are counted out of order.
+            mailbox.sign_in(visitor(number + 1, seconds=-number), email=email, browser_token="", code="0")
+    with pytest.raises(RateLimitExceeded):
+        sign_in(hours=23)
+    assert start_code_session(token)
+    assert sign_in(hours=25)
+
+
+@pytest.mark.parametrize(("email", "sent"), [(EMAIL, 10), ("unknown@company.example", 0)])
+def test_any_address_allows_ten_unused_codes_a_day(vote, email, sent):
+    token = send_request(vote)
+    for number in range(10):
+        ask(email, visitor(number))
+    with pytest.raises(RateLimitExceeded):
+        ask(email, visitor(99, hours=23))
+    assert len(read_secrets("signoffs/code", email)) == sent
+    assert start_code_session(token)
+
+
+@pytest.mark.parametrize("reason", ["second factor", "everyone", "provider"])
+def test_code_does_not_bypass_stronger_sign_in(vote, reason):
+    person, member_id = create_account(), vote.member_ids[0]
+    send_request(vote)
+    update(Member, Member.id == member_id, contact_email=EMAIL)
+    grant, unused = sign_in(), ask()
+    if reason == "second factor":
+        ensure_authenticator(person.id)
+    elif reason == "everyone":
+        configure(second_factor_for_all=True)
+    else:
+        provider = {"member_id": member_id, "domains": ["company.example"]}
+        db.run(lambda session, _act: insert(session, "oidc_provider", **provider), vote.staff)
+    assert ask()["code"] == unused["code"]
+    with pytest.raises(Forbidden):
+        mailbox.sign_in(visitor(), **unused)
+    assert list_companies(grant) == []
+
+
+def test_contact_signs_in_but_reaches_no_strict_case(draft):
+    send_request(open_vote(draft, "strict"))
+    update(Member, contact_email=EMAIL)
+    assert ask()["code"] is None
+    configure(assurance="standard")
+    assert list_companies(sign_in()) == []
+
+
+def test_no_code_for_revoked_signer_or_former_members_contact(vote):
+    send_request(vote)
+    manage(vote, requests.revoke_request)
+    update(Member, Member.id == vote.member_ids[1], contact_email=EMAIL, left_at=visitor().at)
+    assert ask()["code"] is None
+
+
+def test_colleague_who_provides_works_gets_no_code(vote):
+    send_request(vote)
+    update(SignatureRequest, for_works=True)
+    assert ask()["code"] is None
+
+
+def test_lookalike_domain_reaches_only_its_own_case(vote):
+    send_request(vote, "legal@strasse.example")
+    send_request(vote, "legal@straße.example", member=1)
+    assert list_companies(sign_in("legal@strasse.example")) == [vote.member_ids[0]]
+    assert ask("legal@straße.example")["code"] is None
+
+
+@pytest.mark.parametrize("replaced", ["signer", "links"])
+def test_replacement_ends_access_to_that_company_only(vote, replaced):
+    send_request(vote)
+    send_request(vote, member=1)
+    grant = sign_in()
+    vote.staff = vote.at(vote.staff, visitor().at)
+    if replaced == "signer":
+        send_request(vote, "successor@company.example")
+    else:
+        manage(vote, requests.resend_request)
+    assert list_companies(grant) == [vote.member_ids[1]]
+    assert (vote.member_ids[0] in list_companies(sign_in())) is (replaced == "links")
+
+
+def test_session_acts_after_link_has_expired(vote):
+    token, later = send_request(vote), visitor(days=40)
+    grant = sign_in(days=40)
+    (role,) = db.read(mailbox.list_roles, later, token=grant.token)
+    factors = db.fetch(identity.load_session, grant.token, later.at).factors
+    act = mailbox.act_as(replace(later, factors=factors), role)
+    assert db.run(grants.require_declared_authority, act, permission=Permission.signoff_place, binding=False)
+    assert db.read(links.find_unexpired_request_id, act, token) is None
+
+
+def test_password_session_needs_the_link_for_a_company_without_its_seat(vote):
+    send_request(vote)
+    factors = [Factor(FactorKind.password, visitor().at)]
+    grant = db.run(identity.open_session, visitor(), person_id=create_account().id, factors=factors)
+    assert list_companies(grant) == []
