@@ -101,6 +101,7 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     ),
     "signoffs.link_image": "Only images in a revision of the letter behind a personal link",
     "signoffs.link_logo": "The member's own logo on the page of a personal link, if the letter prints logos",
+    "signoffs.sign_in_code": "Sign-in with an emailed code; the response is the same for every email address",
     "signoffs.link_resume": "Code entry for a code session that has timed out; rate-limited",
     "signoffs.link_renew": (
         "Emails a new link to the address on record, if its holder is still the signer; rate-limited"

@@ -40,6 +40,7 @@ EXEMPT_ENDPOINTS = {
     "works.submitted_changes": "a file for spreadsheets",
     "signoffs.edited": "needs an edit during a vote; journeys/test_realistic_letter.py uses it",
     "signoffs.letter": "a redirect, or a page for a code session; journeys/test_realistic_letter.py uses it",
+    "signoffs.sign_in_code": "a redirect; signoffs/views/test_sign_in_code.py posts its forms",
     "sending.preview": "a draft PDF, always a download",
     "signoffs.heard_file": "evidence of an offline answer, always a download",
     "letters.signer_preview": "a PDF of the letter's text",

@@ -17,12 +17,19 @@ from portal.correspondence.signatories import list_signatory_members
 from portal.dashboard import member_merge
 from portal.evidence import offers
 from portal.privacy.data_export import export_personal_data
+from portal.signoffs.requests import mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.scope import _DISPUTE_ENDPOINTS
 from portal.signoffs.requests.tokens import create_links
 from tests.application.small_app import client_of, submit
 from tests.letters.register.issued import is_accessible, issue_open_vote
-from tests.signoffs.requests.helpers import client_with, configure, send_request, start_code_session
+from tests.signoffs.requests.helpers import (
+    anonymous_actor,
+    client_with,
+    configure,
+    send_request,
+    start_code_session,
+)
 from tests.signoffs.scenario import start_of_minute
 
 pytestmark = pytest.mark.integration
@@ -97,6 +104,11 @@ def test_access_matrix_of_personal_links(dispute):
     assert {routes.match(path.partition("?")[0])[0] for path in paths} == _DISPUTE_ENDPOINTS
     expected = {who: set() for who in dispute.tokens} | {"signer": paths, "other": shared}
     clients = {who: dispute.enter(who) for who in expected}
+    clients["other"] = client_with(  # A code from the sign-in page gives the same access.
+        dispute.app, db.run(mailbox.open_session, anonymous_actor(), email="other@company.example")
+    )
+    download = f"/issues/{dispute.issued.issue.id}/public/letter.pdf"
+    assert clients["other"].get(download, buffered=True).data.startswith(b"%PDF")
     for who, client in clients.items():
         assert (index in dispute.open_link(who, client)) == bool(expected[who]), who
         assert {path for path in paths if is_accessible(client, path)} == expected[who], who

@@ -184,11 +184,15 @@ def test_rate_limit_counters_have_unique_names_and_known_key_parts():
 SIGNED_IN_LIMITS = {"settings-test", "email"}
 SIGNATURE_REQUEST_LIMITS = {"code-email", "code-guess", "delegation", "link-email", "sign-on"}
 """These need a personal or sign-on link. They are tested in tests/signoffs/requests and tests/sending."""
+DAILY_LIMITS = {"sign-in-code-email", "sign-in-code-guess"}
+"""These apply to an address from every network. See tests/signoffs/requests/test_mailbox.py."""
 
 
 @pytest.mark.integration
 @pytest.mark.asvs("6.3.1")
-@pytest.mark.parametrize("name", [name for name in LIMITS if name not in SIGNATURE_REQUEST_LIMITS])
+@pytest.mark.parametrize(
+    "name", [name for name in LIMITS if name not in SIGNATURE_REQUEST_LIMITS | DAILY_LIMITS]
+)
 @pytest.mark.parametrize(
     "database",
     ["sqlite", pytest.param("postgres", marks=[pytest.mark.postgres, pytest.mark.soak])],

@@ -483,6 +483,7 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.sign": _sign,
     "signoffs.tighten": {"visibility": "nothing"},
     "sending.sign_on": {}, "sending.sign_on_status": {}, "sending.sign_on_link": {"do": "close"},
+    "signoffs.sign_in_code": {"email": "nobody@company.example"},
     "signoffs.link_resume": {"do": "resend"},
     "signoffs.comment": {}, "signoffs.link": {"task": "view"}, "signoffs.link_code": {"task": "view"},
     "signoffs.confirm_works": lambda world: {"shown": _vote_upload_id(world)},

@@ -54,7 +54,9 @@ def trigger_rate_limit(walker: Walker) -> None:
         walker.page.fill("#email", "nobody@alliance.example")
         walker.page.fill("#password", "a wrong password")
         if number == 0:
-            check_navigation(walker, send(walker.page, 1), "/sign-in wrong", status=None)
+            check_navigation(
+                walker, lambda: walker.page.press("#password", "Enter"), "/sign-in wrong", status=None
+            )
             continue
         walker.listener.start(walker.where("/sign-in wrong too often"), "/sign-in")
         with walker.page.expect_navigation(wait_until="load") as navigation:

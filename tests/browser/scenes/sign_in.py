@@ -63,7 +63,9 @@ def show_second_factors(director: Director) -> None:
         walker.page.goto(site.url + "/sign-in")
         walker.page.fill("#email", "iris@alliance.example")
         walker.page.fill("#password", scenario.PASSWORD)
-        check_navigation(walker, send(walker.page, 1), "/sign-in second step", status=200)
+        check_navigation(
+            walker, lambda: walker.page.press("#password", "Enter"), "/sign-in second step", status=200
+        )
         walker.page.fill("#code", "000000")
         check_navigation(walker, send(walker.page), "/sign-in/second wrong", status=422)
 

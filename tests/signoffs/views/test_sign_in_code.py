@@ -6,6 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.identity import service as identity
 from portal.identity.models import SignInSession
 from portal.signoffs.requests import service as requests
 from tests.signoffs.requests.helpers import create_account
@@ -110,3 +111,11 @@ def test_form_survives_the_end_of_the_session(site, signing_page):
     receipt = saved.press(saved.html.findtext(".//main//button"))
     assert RECEIPT in receipt.text
     assert "Head of Legal" in receipt.text
+
+
+def test_account_holder_signs_under_their_request_without_the_link(site, round_id):
+    (person,) = db.fetch(identity.get_people, [site.member(0).person_id]).values()
+    asked, client = request_signature(site, round_id, 0, person.email), site.client(site.member(0))
+    page = Page(client, client.get(f"/rounds/{round_id}/sign?signer={asked.id}"))
+    page.press("Approve and sign", title="Counsel")
+    assert get_answer(site, round_id).act["evidence"]["signature_request"]["id"] == asked.id
