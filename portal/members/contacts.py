@@ -42,6 +42,12 @@ def query_invitees(member_ids: tuple[str, ...]) -> sa.Executable:
     )
 
 
+def list_contact_people(session: Session) -> list[tuple[str, str, str]]:
+    """Return the member id, name and address of each contact, including those of merged entries."""
+    query = sa.select(Member.id, Member.contact_name, Member.contact_email).where(Member.contact_email != "")
+    return [(row.id, row.contact_name, row.contact_email) for row in session.execute(query)]
+
+
 def clear_initial_contact(
     session: Session, member_id: str, email: str, asked_at: sa.Select[datetime | None]
 ) -> None:

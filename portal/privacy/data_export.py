@@ -31,6 +31,11 @@ _SECTIONS_BY_ADDRESS: Final = {
         "email",
         ("email", "name", "title", "roles", "state", "created_at", "answered_at", "reason"),
     ),
+    "member_contacts": (
+        "member",
+        "contact_email",
+        ("names", "contact_name", "contact_title", "contact_email"),
+    ),
     "planned_signatures": ("planned_signer", "email", ("company", *SIGNER_FIELDS)),
     "signature_requests": (
         "signature_request",

@@ -37,7 +37,7 @@ from portal.privacy.inventory import (
     PERSONAL_TABLES,
     UNLINKED_NAME_COLUMNS,
 )
-from portal.sending.privacy import erase_planned_signer, list_planned_people
+from portal.sending.privacy import erase_planned_signer, list_member_contacts, list_planned_people
 from portal.signoffs.requests.privacy import (
     ERASED_DOMAIN,
     RequestedPerson,
@@ -74,7 +74,7 @@ def preview_erasure(session: Session, act: Actor, *, person_id: str) -> ErasureP
     """
     require_permission(act, Permission.person_manage, to_look=True)
     entries = [*list_requested_people(session), *list_planned_people(session), *list_applicants(session)]
-    person, has_account = _find_person(session, act, person_id, entries)
+    person, has_account = _find_person(session, act, person_id, [*entries, *list_member_contacts(session)])
     keys = set(map(address_key, _list_email_addresses(session, person)))
     own_entries = [entry for entry in entries if address_key(entry.email) in keys]
     return ErasurePreview(
@@ -150,6 +150,8 @@ def _describe_deleted_data(
         yield msg(
             "Paragraphs with the email address in the press statement for %(reference)s", reference=reference
         )
+    if {contact.email.lower() for contact in list_member_contacts(session)} & set(map(str.lower, addresses)):
+        yield msg("Contact details in the member list")
     if count := privacy.count_invitations(session, addresses):
         yield msg_plural(
             "Name and email address in %(n)s invitation", "Name and email address in %(n)s invitations", count

@@ -31,7 +31,7 @@ from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.history import get_current_signers
+from portal.signoffs.requests.history import find_newer_contacts, get_current_signers
 from portal.signoffs.requests.privacy import list_requested_people
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.requests.signer_fields import get_signer_fields
@@ -262,7 +262,11 @@ def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterV
 
 
 def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
-    """Return a signer for each member: its latest signer, else a signatory, else its contact address."""
+    """Return a signer for each member: its contact or its latest signer, whichever was chosen later.
+
+    Without either, suggest a signatory or else the bare contact address. The job title is only ever the
+    contact's, because one that a signer entered would reveal that the company answered.
+    """
     require_permission(act, Permission.round_open)
     registry = members.list_members(session, act)
     latest = get_current_signers(session, None)
@@ -270,22 +274,26 @@ def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
     asked = {
         (old.member_id, address_key(old.email)) for old in list_requested_people(session) if not old.for_works
     }
+    newer_contacts = find_newer_contacts(session, registry)
     suggestions = []
     for member in registry:
-        name, email = "", member.contact_email
-        if request := latest.get(member.id):
-            name, email = request.name, request.email
-        elif seat := next(iter(seats.get(member.id, ())), None):
+        name, email = member.contact_name, member.contact_email
+        request = latest.get(member.id)
+        if member.id not in newer_contacts:
+            if request:
+                name, email = request.name, request.email
+            elif (member.id, address_key(email)) in asked:  # Its request was revoked, for example by voiding.
+                name = email = ""
+        if not (request or (name and email)) and (seat := next(iter(seats.get(member.id, ())), None)):
             name, email = seat.person_name, seat.email
-        elif (member.id, address_key(email)) in asked:  # Its request was revoked, for example by voiding.
-            email = ""
         suggestions.append(
             Signer(
                 str(get_localized_text(member.names, act.language)),
                 name,
                 email,
                 member.id,
-                language=request.language if request else "",
+                language=request.language if request and request.email == email else "",
+                title=member.contact_title if name and name == member.contact_name else "",
             )
         )
     return tuple(suggestions)

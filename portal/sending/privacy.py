@@ -1,4 +1,4 @@
-"""List and erase the people on the signer lists of unsent letters."""
+"""List and erase the people on the signer lists of unsent letters, and list the members' contacts."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.digest import digest_of
 from portal.identity.people.email_addresses import address_key
+from portal.members.contacts import list_contact_people
 from portal.sending.models import PlannedSigner
 from portal.signoffs.requests.privacy import RequestedPerson
 from portal.signoffs.requests.signer_fields import erase_details
@@ -20,6 +21,14 @@ def list_planned_people(session: Session) -> list[RequestedPerson]:
     return [
         RequestedPerson(digest_of([row.letter_id, row.email])[-32:], row.name, row.email, None, row.letter_id)
         for row in session.scalars(sa.select(PlannedSigner).where(PlannedSigner.email != ""))
+    ]
+
+
+def list_member_contacts(session: Session) -> list[RequestedPerson]:
+    """Return an entry for each member's contact with an address. The caller must check permissions."""
+    return [
+        RequestedPerson(digest_of(["contact", member_id, email])[-32:], name, email, None)
+        for member_id, name, email in list_contact_people(session)
     ]
 
 

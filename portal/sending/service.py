@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
@@ -20,6 +21,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.invitations.service import check_not_already_invited, create_invitation
 from portal.members.invitations.signers import Invitee
+from portal.members.registry.validation import get_member_row_errors
 from portal.sending.drafts import (
     copy_letter,
     create_campaign,
@@ -380,6 +382,10 @@ def _get_or_create_members(session: Session, act: Actor, matches: Iterable[Match
     country, ids = members.get_default_country(session), {}
     for match in matches:
         row = build_member_row(match.signer, country)
+        named = replace(row, contact_name=match.signer.name)
+        # The registry is stricter about a person's name than a request is, and must not stop the letter.
+        if not (match.member or get_member_row_errors(named, require_reading=False)):
+            row = named
         ids[match.key] = (
             match.member or members.create_member(session, act, row=row, require_reading=False)
         ).id

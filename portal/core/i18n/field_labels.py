@@ -34,7 +34,7 @@ ERROR_FIELD_LABELS: Final[Mapping[str, LazyMessage]] = {
     "condition": msg("Signatures required"),
     "consent": msg("Listing"),
     "contact": msg("Email address for replies"),
-    "contact_email": msg("Legal department email address"),
+    "contact_email": msg("Contact email address"),
     "corporate_number": msg("Japanese corporate number"),
     "corrections": msg("Editorial corrections"),
     "country": msg("Country"),

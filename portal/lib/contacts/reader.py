@@ -42,6 +42,7 @@ class ContactTable:
 
     ``problems`` concern the whole list, which then has no rows. ``text`` is a file's content for editing.
     ``partial_rows`` holds what could be read of a list that lacks a required column.
+    ``repaired`` is the table after its rows were repaired, for a caller that reads further columns.
     """
 
     rows: tuple[ContactRow, ...]
@@ -49,6 +50,7 @@ class ContactTable:
     report: ImportReport
     text: str
     partial_rows: tuple[ContactRow, ...] = ()
+    repaired: Table | None = None
 
 
 def count_failures(report: ImportReport, failed: int) -> ImportReport:
@@ -97,12 +99,16 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
     text = format_rows(
         (entry for entry in numbered_rows if entry[0] not in omitted_lines), max_gap=_MAX_BLANK_LINES
     )
+    lengths = [max(width, len(row)) for row in rows] if table.grid.lengths else ()
+    repaired = replace(table, grid=replace(grid, lengths=lengths))
     if problems := _check_table(rows, mapped):
         partial_rows = read_rows(mapped, (), has_header=has_header)
-        return ContactTable((), problems, count_failures(report, len(mapped.lines)), text, partial_rows)
+        return ContactTable(
+            (), problems, count_failures(report, len(mapped.lines)), text, partial_rows, repaired
+        )
     check_length = (bool(table.grid.lengths) or not has_header) and not any(report.fields[width:])
     too_long = {line for line, row in numbered_rows if check_length and any(map(str.strip, row[width:]))}
-    return ContactTable(read_rows(mapped, too_long, has_header=has_header), (), report, text)
+    return ContactTable(read_rows(mapped, too_long, has_header=has_header), (), report, text, (), repaired)
 
 
 def _open(source: bytes | str, schema: TableSchema, choices: ImportChoices) -> tuple[Table, frozenset[int]]:

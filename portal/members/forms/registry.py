@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import Any
 
 from flask_babel import lazy_gettext as _l
-from flask_wtf.file import FileField, FileRequired
+from flask_wtf.file import FileField
 from wtforms import (
     HiddenField,
     IntegerField,
@@ -17,7 +17,7 @@ from wtforms import (
     StringField,
     TextAreaField,
 )
-from wtforms.validators import InputRequired, Length, NumberRange, Optional
+from wtforms.validators import InputRequired, Length, NumberRange, Optional, ValidationError
 from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
@@ -107,13 +107,15 @@ class MemberForm(Form):
 
 
 class MemberImportForm(Form):
-    """Upload of a members CSV file for preview."""
+    """A pasted list or a file of members, for preview."""
 
-    file = FileField(
-        _l("Member list (CSV, XLSX)"),
-        [FileRequired(_l("Choose a file."))],
-        render_kw={"accept": TABLE_FILE_TYPES},
-    )
+    lines = TextAreaField(_l("Members, one per line"), [Length(max=1_000_000)])
+    file = FileField(_l("Member list (CSV, XLSX)"), render_kw={"accept": TABLE_FILE_TYPES})
+
+    def validate_file(self, field: FileField) -> None:
+        """Require exactly one list, so that none is ignored."""
+        if bool(field.data) == bool((self.lines.data or "").strip()):
+            raise ValidationError(_l("Either paste a list or choose a file."))
 
 
 class ConfirmMemberImportForm(Form):

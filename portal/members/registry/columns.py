@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Final
 
 from portal.core.i18n.messages import msg
+from portal.lib.contacts.fields import NAME_FIELDS, TITLE_FIELDS
 from portal.lib.tables.schema import TableField, TableSchema
 from portal.members.registry import cells
 
@@ -85,7 +87,7 @@ _FIELDS: Final = (
          "organization", "organisation", "account name", "business name", "corporate name", "entity name",
          "member company", "member name", "publisher name", "studio name", "employer", "firma",
          "firmenname", "unternehmen", "société", "entreprise", "raison sociale", "empresa"),
-        ("name", "member", "publisher", "studio", "firm"),
+        ("publisher", "studio", "firm", "name", "member"),
     ),
     TableField(
         "name_ja", msg("Legal name (Japanese)"),
@@ -110,6 +112,15 @@ _FIELDS: Final = (
          "国", "国名", "国コード", "所在国", "国・地域", "本社所在国"),
         ("nation", "国籍", "hq country", "headquarters country", "country of incorporation", "land", "pays",
          "país"), cells.is_country,
+    ),
+    TableField(
+        "contact_name", msg("Contact name"), ("contact name", "contact person", "担当者名", "担当者の氏名"),
+        ("contact", "担当者"), NAME_FIELDS[0].accepts,
+    ),
+    *(replace(part, key=f"contact_{part.key}") for part in NAME_FIELDS[1:]),
+    TableField(
+        "contact_title", msg("Job title"), ("contact title", "contact job title", "job title", "役職"),
+        TITLE_FIELDS[0].synonyms, TITLE_FIELDS[0].accepts,
     ),
     TableField(
         "contact_email", msg("Email address"),

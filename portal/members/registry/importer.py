@@ -1,7 +1,7 @@
 """Preview and apply the import of a members table.
 
-A row matches a member by code, then by corporate number, then by LEI. A row without a code also matches a
-member that has no code and the same names. Columns and members missing from the file are left unchanged: an
+A row matches a member by code, then by corporate number, then by LEI. A row without a code also matches
+the only member with its name or names. Columns and members missing from the file are left unchanged: an
 import never deletes. Neither does an invalid cell or a placeholder replace a stored value.
 """
 
@@ -75,7 +75,7 @@ class ImportPlan:
 
 
 def plan_import(
-    session: Session, act: Actor, *, data: bytes, choices: ImportChoices | None = None
+    session: Session, act: Actor, *, data: bytes | str, choices: ImportChoices | None = None
 ) -> ImportPlan:
     """Read a members table, using the saved columns, and compare it with the registry. Read-only."""
     require_permission(act, Permission.member_import)
@@ -87,14 +87,20 @@ def plan_import(
         for member in sorted(existing, key=lambda member: member.left_at is None)
         for key in _get_match_keys(member)
     }
-    members_by_names = _index_by_unique_names(existing) if "slug" in parsed.columns else {}
+    members_by_names = _index_by_unique_names(existing)
     country, lines = registry.get_default_country(session), []
     for number, row, specified in zip(parsed.lines, parsed.rows, parsed.specified, strict=True):
         member = next((members_by_key[key] for key in _get_match_keys(row) if key in members_by_key), None)
-        if member is None and "slug" not in specified:  # An unusable code must not create the member again.
+        # A missing or unusable code must not create the member again.
+        if (
+            member is None
+            and "slug" not in specified
+            and ("slug" in parsed.columns or not _get_identifiers(row))
+        ):
             member = members_by_names.get(_get_names_key(row))
         entry = row if "country" in specified else replace(row, country=country)
-        lines.append(_plan_line(number, entry, specified, member))
+        columns = _choose_columns(row, specified, member, has_addresses="contact_email" in parsed.columns)
+        lines.append(_plan_line(number, entry, columns, member))
     matched_ids = {line.member.id for line in lines if line.member}
     absent = tuple(member for member in existing if member.id not in matched_ids and member.left_at is None)
     conflicts = list(_find_conflicts(lines, members_by_key))
@@ -123,7 +129,7 @@ def import_members(
     session: Session,
     act: Actor,
     *,
-    data: bytes,
+    data: bytes | str,
     shown: str | None = None,
     choices: ImportChoices | None = None,
 ) -> tuple[MemberView, ...]:
@@ -176,10 +182,26 @@ def _get_names_key(entry: ExportableMember) -> tuple[str, ...]:
 
 
 def _index_by_unique_names(members: Sequence[MemberView]) -> _MembersByKey:
-    """Index the current members by their names, leaving out names that several of them share."""
-    current = [(_get_names_key(member), member) for member in members if member.left_at is None]
+    """Index the current members by all their names and by each one, leaving out those that are shared."""
+    current = [
+        (key, member)
+        for member in members
+        if member.left_at is None
+        for key in {_get_names_key(member)} | {("names", name) for name in _get_names_key(member)[1:]}
+    ]
     counts = Counter(key for key, _ in current)
     return {key: member for key, member in current if counts[key] == 1}
+
+
+def _choose_columns(
+    row: MemberRow, specified: frozenset[str], member: MemberView | None, *, has_addresses: bool
+) -> frozenset[str]:
+    """Return the columns to update, so that a new contact inherits no address or job title."""
+    if member is None or not member.contact_email or row.contact_name in {None, member.contact_name}:
+        return specified
+    if "contact_email" not in specified:
+        return specified - {"contact_name", "contact_title"} if has_addresses else specified
+    return specified if row.contact_email == member.contact_email else specified | {"contact_title"}
 
 
 def _plan_line(

@@ -28,6 +28,7 @@ from portal.members.registry.columns import (
     MEMBERS_SCHEMA,
     READING_HEADINGS,
 )
+from portal.members.registry.contact_columns import add_contact_columns, find_contacts, iter_member_cells
 from portal.members.registry.validation import MemberRow, get_member_country_codes, lacks_reading
 
 MISSING_READINGS: Final = "missing-readings"
@@ -51,11 +52,12 @@ class ParsedMembersFile:
     """For each row, the fields that it specifies. Its other fields hold defaults."""
 
 
-def read_members_csv(data: bytes, choices: ImportChoices | None = None) -> ParsedMembersFile:
-    """Parse a members table of up to 5,000 rows, in any format that the import pipeline reads.
+def read_members_csv(data: bytes | str, choices: ImportChoices | None = None) -> ParsedMembersFile:
+    """Parse a members table of up to 5,000 rows, pasted or in any format that the import pipeline reads.
 
     Each error names the file's own line number and header. A row with an invalid name or weight, or one that
     repeats another, is left out of ``rows``. Any other invalid cell is ignored, with a warning in ``report``.
+    Of several people at one company, the first is the contact and the others are reported as skipped.
     """
     if len(data) > MAX_BYTES:
         message = msg("The file must be %(n)s MB or smaller.", n=MAX_BYTES >> 20)
@@ -104,7 +106,7 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
     unused: list[SkippedRow] = []
     seen: dict[tuple[str, str], int] = {}
     parsed = cells.ParsedRow()
-    for index, (line, texts) in enumerate(table.iter_rows()):
+    for index, (line, texts) in enumerate(iter_member_cells(table)):
         if issue := table.row_errors.get(index):
             problems.append(
                 FieldError(f"line {line}" + (issue.column and f", column {issue.column}"), issue.message)
@@ -119,7 +121,11 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
             continue
         parsed = cells.parse_row(texts, parsed.values, answers, detect_language=detect_language)
         row = parsed.build_member_row()
-        if errors := parsed.errors or dict(_find_duplicates(row, line, seen)):
+        first_line = seen.get(_get_name_identifier(row), 0)
+        if not parsed.errors and first_line in valid and _is_colleague(row, valid[first_line][0]):
+            reason = msg("A member has one contact. The one on line %(line)s is used.", line=first_line)
+            unused.append(SkippedRow(line, reason, ", ".join(filter(None, texts.values()))))
+        elif errors := parsed.errors or dict(_find_duplicates(row, line, seen)):
             problems += [
                 FieldError(f"line {line}, column {_get_heading(table, key)}", message)
                 for key, message in errors.items()
@@ -183,16 +189,26 @@ def _list_options(key: str) -> dict[str, LazyMessage]:
     }
 
 
+def _get_name_identifier(row: MemberRow) -> tuple[str, str]:
+    name = " / ".join(unicodedata.normalize("NFKC", name).casefold() for _, name in sorted(row.names.items()))
+    return "name_ja" if "ja" in row.names else "name_en", name
+
+
+def _is_colleague(row: MemberRow, first: MemberRow) -> bool:
+    """Return True if two rows differ only in their contact."""
+    contact = {key: getattr(first, key) for key in ("contact_name", "contact_title", "contact_email")}
+    return row != first and replace(row, **contact) == first
+
+
 def _find_duplicates(
     row: MemberRow, line: int, seen: dict[tuple[str, str], int]
 ) -> Iterator[tuple[str, LazyMessage]]:
     """Yield the field and an error for each identifier that is in *seen*, and add the others to it."""
-    name = " / ".join(unicodedata.normalize("NFKC", name).casefold() for _, name in sorted(row.names.items()))
     for key, value in (
         ("slug", row.slug),
         ("corporate_number", row.corporate_number),
         ("lei", row.lei),
-        ("name_ja" if "ja" in row.names else "name_en", name),
+        _get_name_identifier(row),
     ):
         if value and (first_line := seen.setdefault((key, value), line)) != line:
             yield key, msg("“%(value)s” already appears on line %(line)s.", value=value, line=first_line)
@@ -203,14 +219,35 @@ def _find_duplicates(
 _PERSON_HEADING: Final = re.compile("担当|代表者|氏名")
 
 
-def read_members_table(data: bytes, choices: ImportChoices) -> MappedTable:
+def read_members_table(data: bytes | str, choices: ImportChoices) -> MappedTable:
     """Open a members table and map its columns, unless the user has mapped them. Raises `ReadError`."""
     source = open_source(data, MEMBERS_SCHEMA, choices)
+    contacts = find_contacts(data, source, choices)
+    if contacts and _are_company_names([row.values["name"] for row in contacts.rows]):
+        contacts = None
+    # The cells of a file with headings are taken as they are. Other lists may need their lines split.
+    has_columns = isinstance(data, bytes) and len(source.grid.columns) > 1
+    if contacts and contacts.repaired and not (has_columns and _has_header(source, choices)):
+        source, choices = contacts.repaired, replace(choices, header_row=contacts.report.header_row)
     table = map_table(source, MEMBERS_SCHEMA, choices)
     if choices.columns is not None:
         return table
-    if table.missing:
+    if table.missing and not (contacts and table.layout.header_row < 0):
         table = _find_name_column(source, table, choices)
+    table = _skip_personal_columns(table, choices, contacts.report.fields if contacts else ())
+    if contacts and contacts.report.header_row == table.layout.header_row:
+        return add_contact_columns(source, table, contacts, choices)
+    return table
+
+
+def _has_header(source: Table, choices: ImportChoices) -> bool:
+    return map_table(source, MEMBERS_SCHEMA, choices).layout.header_row >= 0
+
+
+def _skip_personal_columns(
+    table: MappedTable, choices: ImportChoices, contact_fields: Sequence[str | None]
+) -> MappedTable:
+    """Unmap a name or reading that is a person's, with a notice unless it is the contact's name."""
     for key, is_personal in (("name_en", _may_name_people), ("name_kana", _may_be_personal_reading)):
         heading = table.heading(key)
         if heading and normalize_header(heading) not in choices.saved_columns and is_personal(table):
@@ -219,13 +256,15 @@ def read_members_table(data: bytes, choices: ImportChoices) -> MappedTable:
                 "import it, change the column mapping.",
                 column=heading,
             )
+            is_contact = (key, "name") in zip(table.layout.fields, contact_fields, strict=False)
+            notices = () if is_contact else (Notice("ambiguous-column", message),)
             table = replace(
                 table,
                 cells={other: column for other, column in table.cells.items() if other != key},
                 layout=replace(
                     table.layout,
                     fields=tuple(None if other == key else other for other in table.layout.fields),
-                    notices=(*table.layout.notices, Notice("ambiguous-column", message)),
+                    notices=(*table.layout.notices, *notices),
                 ),
             )
     return table

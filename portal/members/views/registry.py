@@ -92,11 +92,6 @@ def edit(member_id: str) -> ResponseReturnValue:
         except (ValidationError, Conflict) as error:
             problems, duplicate = collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
-            if not set(view.names.values()) <= set(form.row.names.values()):
-                message = msg(
-                    "A letter that is already out for signature keeps the old name, unless you send it again."
-                )
-                flash_message(message)
             return flash_and_redirect(msg("Member updated."), "members.show", member_id=member_id)
     page = render_template(
         "members/edit.html", form=form, member=view, problems=problems, duplicate=duplicate
@@ -106,6 +101,8 @@ def edit(member_id: str) -> ResponseReturnValue:
 
 # --- Import ---
 
+_PASTED = "text:"
+
 
 @route(bp, "/members/import", Permission.member_import, methods=["GET", "POST"])
 def import_() -> ResponseReturnValue:
@@ -114,7 +111,11 @@ def import_() -> ResponseReturnValue:
     form = MemberImportForm(formdata=None) if is_reread else MemberImportForm()
     if not is_reread and not form.validate_on_submit():
         return render_template("members/import.html", form=form, plan=None), form.status_code
-    data = _decode_table(request.form["table"]) if is_reread else form.file.data.read()
+    if is_reread:
+        data = _decode_table(request.form["table"])
+        form.lines.data = data if isinstance(data, str) else ""
+    else:
+        data = form.file.data.read() if form.file.data else form.lines.data
     act, schema = current_actor(), members.MEMBERS_SCHEMA
     previous = read_previous_choices(request.form, schema)
     errors: tuple[FieldError, ...] = ()
@@ -138,7 +139,7 @@ def import_() -> ResponseReturnValue:
         columns = get_chosen_columns(plan.report, replace(choices, columns=corrections))
         db.run(members.save_import_columns, act, columns=columns)
     new_lines = [line for line in plan.lines if line.member is None]
-    table = base64.b64encode(data).decode() if plan.report.fields else ""
+    table = _encode_table(data) if plan.report.fields else ""
     return render_template(
         "members/import.html",
         form=form,
@@ -156,10 +157,17 @@ def import_() -> ResponseReturnValue:
     ), 422 if plan.problems or errors else 200
 
 
-def _decode_table(text: str) -> bytes:
-    """Return the file that the preview page carries in a hidden field."""
+def _encode_table(data: bytes | str) -> str:
+    """Encode a file or pasted text for the hidden field in which the preview page carries it."""
+    return (
+        _PASTED + _encode_table(data.encode()) if isinstance(data, str) else base64.b64encode(data).decode()
+    )
+
+
+def _decode_table(text: str) -> bytes | str:
     try:
-        return base64.b64decode(text, validate=True)
+        data = base64.b64decode(text.removeprefix(_PASTED), validate=True)
+        return data.decode() if text.startswith(_PASTED) else data
     except ValueError as error:  # Invalid base64 or non-ASCII input.
         raise NotFound from error
 

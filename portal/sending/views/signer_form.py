@@ -176,6 +176,8 @@ def read_picked(suggestions: Iterable[Signer]) -> tuple[Signer, ...]:
             signer,
             name=request.form.get(f"name_{signer.member_id}", signer.name).strip(),
             email=request.form.get(f"email_{signer.member_id}", signer.email).strip(),
+            # Another person does not inherit the job title.
+            title=signer.title if request.form.get(f"name_{signer.member_id}") in {None, signer.name} else "",
         )
         for signer in suggestions
         if signer.member_id in picked or "select-all" in request.form

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,8 +10,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.identity.people.email_addresses import address_key
+from portal.members import service as members
 from portal.signoffs.models import Round
-from portal.signoffs.requests.models import LETTERS, SignatureRequest
+from portal.signoffs.requests.models import LETTERS, SignatureLink, SignatureRequest
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS
 
 
@@ -33,8 +34,39 @@ def get_current_signers(session: Session, member_ids: Collection[str] | None) ->
     """
     rows = _list_requests(session, member_ids)
     titles = {_identify(row): row.title for row in rows if row.title}
+    latest = {(row.member_id, row.campaign_id): row for row in rows}
+    return {
+        row.member_id: CurrentSigner(row.name, row.email, row.language, titles.get(_identify(row), ""))
+        for row in (latest[key, first.campaign_id] for key, first in _find_appointments(rows).items())
+        if row.revoked_at is None
+    }
+
+
+def find_newer_contacts(session: Session, entries: Iterable[members.MemberView]) -> set[str]:
+    """Return the members whose contact staff changed after the last signer, if any, was appointed."""
+    changed_at = {
+        member.id: member.contact_changed_at
+        for member in entries
+        if member.contact_changed_at and member.contact_name and member.contact_email
+    }
+    if not changed_at:
+        return set()
+    appointments = _find_appointments(_list_requests(session, [*changed_at]))
+    # Sending a request again overwrites its time, but not that of its first link.
+    first_sent = sa.func.min(sa.func.coalesce(SignatureLink.sent_at, SignatureRequest.sent_at))
+    query = (
+        sa.select(SignatureRequest.member_id, first_sent)
+        .outerjoin(SignatureLink, SignatureLink.request_id == SignatureRequest.id)
+        .where(SignatureRequest.id.in_([row.id for row in appointments.values()]))
+        .group_by(SignatureRequest.member_id)
+    )
+    return changed_at.keys() - {key for key, sent_at in session.execute(query) if sent_at > changed_at[key]}
+
+
+def _find_appointments(rows: Sequence[Any]) -> dict[str, Any]:
+    """Return the request that last made someone the signer, by member id."""
     latest: dict[tuple[str, str], Any] = {}
-    appointed_in = {}
+    appointments = {}
     addresses: dict[str, list[str]] = {}
     for row in rows:
         previous = latest.get((row.member_id, row.campaign_id))
@@ -42,19 +74,19 @@ def get_current_signers(session: Session, member_ids: Collection[str] | None) ->
         is_undone = row.abandoned_at and row.email_key in appointed and row.email_key != appointed[-1]
         if (previous is None and not is_undone) or (previous and _identify(previous) != _identify(row)):
             appointed.append(row.email_key)
-            appointed_in[row.member_id] = row.campaign_id
+            appointments[row.member_id] = row
         latest[row.member_id, row.campaign_id] = row
-    return {
-        row.member_id: CurrentSigner(row.name, row.email, row.language, titles.get(_identify(row), ""))
-        for row in (latest[key] for key in appointed_in.items())
-        if row.revoked_at is None
-    }
+    return appointments
 
 
 def find_replaced_signers(session: Session, emails: Mapping[str, str]) -> set[str]:
     """Return the members whose address in *emails*, which is keyed by member id, is a former signer's."""
     current = {
         key: address_key(signer.email) for key, signer in get_current_signers(session, [*emails]).items()
+    }
+    entries = members.load_members(session, emails)
+    current |= {
+        key: address_key(entries[key].contact_email) for key in find_newer_contacts(session, entries.values())
     }
     return {
         row.member_id
@@ -106,7 +138,7 @@ def _list_requests(session: Session, member_ids: Collection[str] | None) -> Sequ
     query = (
         sa.select(row.member_id, row.email_key, *(getattr(row, key) for key in SIGNER_FIELDS))
         .add_columns(row.may_have_title, row.revoked_at, LETTERS.c.campaign_id, LETTERS.c.abandoned_at)
-        .add_columns(LETTERS.c.id.label("letter_id"))
+        .add_columns(row.id, LETTERS.c.id.label("letter_id"))
         .outerjoin_from(row, Round, Round.id == row.round_id)
         .join(LETTERS, LETTERS.c.id == sa.func.coalesce(row.letter_id, Round.letter_id))
         .where(~row.for_works, sa.true() if member_ids is None else row.member_id.in_(member_ids))

@@ -130,7 +130,7 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
 
 
 def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
-    data = "Rights holder,Email\nÉtoile Films,a@etoile.example\n".encode("cp1252")
+    data = "Rights holder,Email\nÉtoile Films,\n".encode("cp1252")
 
     def send(status, previous="", path="/members/import", **fields):
         hidden = re.findall(r'name="(table|shown|import-state)"[^>]*? value="([^"]*)"', previous)
@@ -263,16 +263,6 @@ def test_bulk_invitation_page_sends_only_valid_previewed_lines(staff, tmp_path):
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 1
     text, _ = preview(valid_line)
     assert "has already been invited" in text
-
-
-@pytest.mark.parametrize(
-    ("changes", "is_warned"), [({"name_en": "Kumo Games Inc."}, True), ({"weight": "5"}, False)]
-)
-def test_renaming_a_member_warns_about_letters_out_for_signature(staff, changes, is_warned):
-    path = staff.post("/members/new", **member_fields())
-    digest = staff.get(path + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post(path + "/edit", **member_fields(**changes), shown=digest)
-    assert ("keeps the old name" in staff.get(path)) == is_warned
 
 
 def test_uploaded_invitation_file_is_converted_to_editable_lines(staff):

@@ -1,0 +1,107 @@
+"""Find each company's contact in a members table, with the reader that lists of signers use. No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+from portal.core.i18n.messages import msg
+from portal.lib.contacts import fields
+from portal.lib.contacts.addresses import has_address
+from portal.lib.contacts.reader import ContactTable, read_contacts
+from portal.lib.contacts.rows import read_rows
+from portal.lib.spreadsheets.table import Table
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.headings import normalize_header
+from portal.lib.tables.reader import MappedTable, map_table
+from portal.lib.tables.schema import TableField
+from portal.members.registry.columns import MEMBERS_SCHEMA
+
+_COMPANY: Final = TableField("company", msg("Company"), fields.COMPANY_HEADINGS, fields.WEAK_COMPANY_HEADINGS)
+_SCHEMA: Final = replace(
+    MEMBERS_SCHEMA,
+    fields=(_COMPANY, *fields.NAME_FIELDS, fields.EMAIL_FIELD, *fields.TITLE_FIELDS),
+    required=(("company",), ("email",)),
+    default_order=("company", "name", "email", "title"),
+)
+_MEMBER_KEYS: Final = {
+    key: f"contact_{key}" for key in ("name", "given_name", "middle_name", "family_name", "email", "title")
+}
+"""The keys of `MEMBERS_SCHEMA`, by those of the contacts reader."""
+
+
+def find_contacts(data: bytes | str, source: Table, choices: ImportChoices) -> ContactTable | None:
+    """Read the sheet *source* of *data* as a list of people, if it has any address. Raises `ReadError`."""
+    columns, schema = source.grid.columns, _SCHEMA
+    positions = [position for position, column in enumerate(columns) if any(map(has_address, column))]
+    if not positions:
+        return None
+    # With the order given, a row that lacks a name or an address keeps its job title in place.
+    if positions == [3] and any(map(str.isalpha, "".join(columns[0]))):
+        schema = replace(schema, default_order=("company", "name", "title", "email"))
+    file = replace(choices.file, sheet=source.how.sheet)
+    return read_contacts(data, schema, ImportChoices(file, choices.header_row, answers=choices.answers))
+
+
+def add_contact_columns(
+    source: Table, table: MappedTable, contacts: ContactTable, choices: ImportChoices
+) -> MappedTable:
+    """Map the columns that *contacts* chose, so that the name and the address belong to one person.
+
+    A column that describes the company, or whose field the user has saved, stays as it is in *table*.
+    """
+    layout = table.layout
+    keys = _MEMBER_KEYS | ({"company": "name_en"} if table.missing else {})
+    current = dict(enumerate(layout.fields))
+    fixed = {
+        position: key
+        for position, key in current.items()
+        if (key and key not in keys.values())
+        or normalize_header(layout.headings[position]) in choices.saved_columns
+    }
+    found = {
+        position: keys[key]
+        for position, key in enumerate(contacts.report.fields)
+        if key in keys
+        and position not in fixed
+        and keys[key] not in fixed.values()
+        and (layout.header_row >= 0 or any(source.grid.columns[position]))
+    }
+    if found.items() <= current.items():
+        return table
+    is_same_person = any(key == current.get(position) == "contact_email" for position, key in found.items())
+    if is_same_person and "contact_title" in table.cells.keys() - found.values():
+        found[layout.fields.index("contact_title")] = "contact_title"
+    columns = fixed | found
+    mapped = map_table(
+        source, MEMBERS_SCHEMA, replace(choices, header_row=layout.header_row, columns=columns)
+    )
+    guesses = [
+        notice
+        for notice in contacts.report.notices
+        # The reader's guess at the company's column is not used if the table has one.
+        if notice not in layout.notices
+        and (notice.code != "guessed-column" or table.missing or contacts.report.guessed)
+    ]
+    # "Name" beside "Studio" is no longer a rival for the company once it is read as the person.
+    is_resolved = all(mapped.layout.fields)
+    earlier = (notice for notice in layout.notices if not (is_resolved and notice.code == "ambiguous-column"))
+    notices = (*earlier, *guesses)
+    return replace(mapped, layout=replace(mapped.layout, guessed=layout.guessed, notices=notices))
+
+
+def iter_member_cells(table: MappedTable) -> Iterator[tuple[int, dict[str, str]]]:
+    """Yield each row's line and cells, with the contact's full name and bare address.
+
+    A cell that the contacts reader cannot use is left as typed, for the registry to report or ignore.
+    """
+    columns = {key: table.cells[name] for key, name in _MEMBER_KEYS.items() if name in table.cells}
+    links = {(index, key.removeprefix("contact_")): link for (index, key), link in table.links.items()}
+    people = read_rows(replace(table, cells=columns, links=links), (), has_header=True)
+    for (line, texts), person in zip(table.iter_rows(), people, strict=True):
+        if not person.problems:
+            texts.update({_MEMBER_KEYS[key]: text for key, text in person.values.items() if text})
+        if fields.is_honorific(texts.get("contact_title", "")):
+            del texts["contact_title"]
+        yield line, texts

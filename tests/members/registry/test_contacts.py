@@ -1,0 +1,70 @@
+"""Reading and updating the contacts in a list of members."""
+
+import pytest
+
+from portal import db
+from portal.core.permissions import Role
+from portal.members import service as members
+from portal.members.registry.spreadsheet import read_members_csv
+from tests.conftest import make_actor
+
+STAFF = make_actor(Role.case_manager)
+IDA = "ida@otter.example"
+SHEET = f"Studio,Contact,Title,Email\nOtter,Ida Voss,Director,{IDA}\n"
+
+
+def get_contact(entry):
+    return entry.contact_name or "", entry.contact_title or "", entry.contact_email
+
+
+@pytest.mark.parametrize("convert", [str, str.encode], ids=["pasted", "file"])
+@pytest.mark.parametrize(
+    ("text", "title"),
+    [
+        (SHEET, "Director"),
+        (f"Name\tStudio\tEmail\nIda Voss\tOtter\t{IDA}", ""),
+        (f"英文社名,ご担当者,役職,メール\nOtter,Ida Voss様,部長,{IDA}", "部長"),
+        (f"Company,First name,Last name,Email\nOtter,Ida,Voss,{IDA}", ""),
+        (f"Company,Contact\nOtter,Ida Voss <{IDA}>", ""),
+        (f"Company,Contact title,Contact email,Signer,Signer email\nOtter,PA,a@b.example,Ida Voss,{IDA}", ""),
+        (f"Otter, Ida Voss, Director, {IDA}", "Director"),
+        (f"Otter, Ida Voss <{IDA}>", ""),
+        (f"1\tOtter\tIda Voss\t{IDA}", ""),
+    ],
+)
+def test_contact_is_read_without_a_warning(convert, text, title):
+    parsed = read_members_csv(convert(text))
+    assert [(row.names["en"], *get_contact(row)) for row in parsed.rows] == [
+        ("Otter", "Ida Voss", title, IDA)
+    ]
+    assert [*parsed.problems, *parsed.report.notices, *parsed.report.warnings] == []
+
+
+def test_empty_cells_without_a_header_shift_no_column():
+    rows = read_members_csv(f"Otter\t\tCEO\t{IDA}\nWren\tBo Li\tCFO\t").rows
+    assert list(map(get_contact, rows)) == [("", "CEO", IDA), ("Bo Li", "CFO", "")]
+
+
+def test_second_person_and_missing_company_are_reported():
+    parsed = read_members_csv(f"{SHEET}Otter,Bo Li,CFO,bo@otter.example\n,Cy Do,CEO,cy@wren.example\nLark,,,")
+    assert parsed.lines == (2, 5)
+    assert [(row.line, "Bo Li" in row.text) for row in parsed.report.reported_skips] == [(3, True)]
+    assert [problem.where for problem in parsed.problems] == ["line 4, column Studio"]
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("Company,Category\nOtter,film", ("Ida Voss", "Director", IDA)),
+        ("Otter, Bo Li, bo@otter.example", ("Bo Li", "", "bo@otter.example")),
+        (f"Otter, Ida Vos, {IDA}", ("Ida Vos", "Director", IDA)),
+        ("Company,Contact,Email\nOtter,Bo Li,bo@", ("Ida Voss", "Director", IDA)),
+    ],
+)
+def test_second_import_updates_the_member_without_mixing_people(database, text, expected):
+    for data in ("slug,name_en,name_ja\no,Otter,かわうそ映画", SHEET, text):
+        plan = db.read(members.plan_import, STAFF, data=data)
+        db.run(members.import_members, STAFF, data=data, shown=plan.digest)
+    (member,) = db.read(members.list_members, STAFF)
+    assert get_contact(member) == expected
+    assert get_contact(read_members_csv(members.write_members_csv([member])).rows[0]) == expected

@@ -1,0 +1,112 @@
+"""A member's contact, from the pasted sheet to Signers, a merge and erasure."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import lxml.html
+import pytest
+
+from portal import db
+from portal.api.v1.members import MemberEntry
+from portal.core.permissions import Role
+from portal.dashboard import member_merge
+from portal.dashboard.signers import list_signers
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.privacy import data_export, erasure
+from portal.sending import service as sending
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.history import find_replaced_signers
+from tests.conftest import make_actor
+from tests.sending.link_visitor import JANE, read_mail
+from tests.support.scenarios.voting_site import Site
+
+BOB, EVE = "bob@acme.example", "eve@acme.example"
+LINE = f"Acme, Inc., Bob Ray, Director, {BOB}"
+
+
+def import_list(act, data=LINE):
+    plan = db.read(members.plan_import, act, data=data)
+    return db.run(members.import_members, act, data=data, shown=plan.digest)
+
+
+def load_contact(member_id):
+    member = db.fetch(members.load_member, member_id)
+    return member.contact_name, member.contact_title, member.contact_email
+
+
+def test_pasted_contact_fills_signers(app, office):
+    site, acme = Site(app, office), office.members["Acme, Inc."]
+    assert "Either paste a list" in site.post(office.staff, "/members/import", 422).text
+    preview = site.post(office.staff, "/members/import", 200, lines=LINE).text
+    assert "<ins>Bob Ray</ins>" in preview
+    fields = lxml.html.fromstring(preview).get_element_by_id("import").fields
+    site.post(
+        office.staff,
+        "/members/import/confirm",
+        page="/members/import",
+        table=fields["table"],
+        shown=fields["shown"],
+    )
+    path, button = f"/drafts/{office.letter.id}/signers", {"select-all": "1"}
+    page = site.post(office.staff, path, 200, **button).text
+    assert {"Bob Ray", "Director", BOB} <= set(lxml.html.fromstring(page).xpath("//td//input/@value"))
+    assert "Director" not in site.post(office.staff, path, 200, **button, **{f"name_{acme}": "Eve"}).text
+
+
+def test_later_choice_of_contact_or_signer_is_suggested(office_on_each_database):
+    office = office_on_each_database
+    office.send()
+    acme, scope = office.members["Acme, Inc."], {"letter_id": office.letter.id}
+    staff = (replace(office.staff, at=office.staff.at + timedelta(seconds=20 * n)) for n in range(1, 9))
+
+    def suggest():
+        signers = db.read(sending.suggest_signers, office.staff)
+        return next((signer.email, signer.title) for signer in signers if signer.member_id == acme)
+
+    import_list(next(staff))
+    assert db.read(requests.list_letter_requests, office.staff, **scope)[acme].email == JANE
+    assert not read_mail(BOB)
+    db.run(requests.request_signature, next(staff), **scope, member_id=acme, name="Jane Smith", email=JANE)
+    assert suggest() == (BOB, "Director")
+    db.run(requests.request_signature, next(staff), **scope, member_id=acme, name="Eve Lin", email=EVE)
+    import_list(next(staff))
+    assert suggest() == (EVE, "")
+    import_list(next(staff), f"Acme, Inc., Jane Smith, {JANE}")
+    assert suggest() == (JANE, "")
+    assert not db.fetch(find_replaced_signers, {acme: JANE})
+
+
+def test_clients_that_omit_the_name_and_title_keep_them(app, office):
+    (acme,) = import_list(office.staff)
+    row = MemberEntry(names=dict(acme.names), contact_email=BOB).row()
+    db.run(members.edit_member, office.staff, member_id=acme.id, row=row, shown=acme.digest)
+    values = {"kind": "company", "name_en": "Acme", "weight": "1", "contact_email": BOB}
+    Site(app, office).post(office.staff, f"/members/{acme.id}/edit", **values)
+    assert load_contact(acme.id) == ("Bob Ray", "Director", BOB)
+
+
+@pytest.mark.parametrize(("email", "expected"), [("", ("Bob Ray", "Director", BOB)), (EVE, ("", "", EVE))])
+def test_merge_moves_the_whole_contact_or_nothing(office, email, expected):
+    duplicate, survivor = import_list(office.staff, f"{LINE}\nAcme Films,,,{email}")
+    admin = make_actor(Role.administrator, person_id=office.staff.person_id)
+    scope = {"twin_id": duplicate.id, "kept_id": survivor.id}
+    shown = db.read(member_merge.preview_member_merge, admin, **scope).digest
+    db.run(member_merge.merge_members, admin, **scope, shown=shown)
+    assert load_contact(survivor.id) == expected
+
+
+def test_personal_data_export_includes_the_contact(office):
+    (person,) = db.fetch(identity.get_people, [office.staff.person_id]).values()
+    import_list(office.staff, LINE.replace(BOB, person.email))
+    (entry,) = db.read(data_export.export_personal_data, office.staff)["member_contacts"]
+    assert entry["contact_title"] == "Director"
+
+
+def test_contact_who_was_never_asked_is_found_and_erased(office):
+    (acme,), admin = import_list(office.staff), make_actor(Role.administrator)
+    (person,) = (person for person in db.read(list_signers, admin) if person.email == BOB)
+    preview = db.read(erasure.preview_erasure, admin, person_id=person.id)
+    assert [message.render("en") for message in preview.goes] == ["Contact details in the member list"]
+    db.run(erasure.erase_account, admin, person_id=person.id, shown=preview.digest)
+    assert load_contact(acme.id) == ("", "", "")
