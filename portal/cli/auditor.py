@@ -19,7 +19,7 @@ EVIDENCE_TABLES: Final = (
     *("works_check", "works_check_match", "works_check_answer"),
     *("round", "roll_entry", "deadline_change", "reminder", "signoff", "reservation"),
     *("heard_answer", "heard_outcome", "correction", "amendment", "objection"),
-    *("countersigning", "countersignature", "round_snapshot", "deferred_signoff"),
+    *("countersigning", "countersignature", "round_snapshot", "deferred_signoff", "signed_name"),
     *("letter_issue", "letter_edition", "letter_archival_copy", "letter_number"),
     *("letter_notice", "delivery", "response", "stage_move", "negotiation_mandate", "negotiation_opinion"),
     *("case_note", "voided_entry", "demand_link"),

@@ -281,6 +281,7 @@ def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
     """
     duplicate, survivor = db.lock_row(session, Member, twin_id), db.lock_row(session, Member, kept_id)
     _move_identifiers(session, duplicate, survivor)
+    registry.enqueue_rename_job(session, act, survivor.id)  # It may have gained a name.
     for row in _list_active_seats(session, twin_id):
         _move_seat(session, act, row, kept_id)
     _move_invitations(session, act, twin_id, kept_id)

@@ -51,6 +51,8 @@ JOB_LABELS: dict[str, LazyMessage] = {
     "letters.carry_over": msg("Moving signatures to the next supplement"),
     "drafting.digest": msg("Digest of new comments"),
     "works.index": msg("Indexing works for search"),
+    "signoffs.report_member_rename": msg("Asking a member to confirm its corrected name"),
+    "signoffs.report_person_rename": msg("Asking staff to verify a signer’s new name"),
     "signoffs.report_list_change": msg("Asking members to confirm a changed works list"),
     "works.tell_of_claims": msg("Notifying members that other members have also claimed their works"),
 }

@@ -90,7 +90,7 @@ def countersign_letter(
     ).one_or_none()
     if existing is not None and countersigning.state is not CountersigningState.refused:
         return _to_countersigning_view(session, row)
-    authority = require_live_seat(session, act, Permission.countersignature_place)
+    authority = require_live_seat(session, act, Permission.countersignature_place, frame=row.frame)
     if (conflict := separation_of_duties.find_duty_conflict(session, act, row)) is not None:
         raise Forbidden(conflict)
     view = build_round_view(session, row)

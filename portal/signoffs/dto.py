@@ -283,6 +283,11 @@ class RoundView:
             and not self.superseded
         )
 
+    @property
+    def accepts_names(self) -> bool:
+        """Whether a corrected company name can still be confirmed. A countersignature fixes the names."""
+        return self.leads_to_letter and not (self.countersigning and self.countersigning.signatures)
+
     def counted_at(self, now: datetime) -> datetime:
         """Return the time to tally at: the closing time of a lapsed or cancelled round, otherwise *now*."""
         is_over = self.state in {RoundState.lapsed, RoundState.cancelled}

@@ -2,19 +2,31 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import timedelta
+from typing import Any
 
 from portal import db
 from portal.core.actor import Actor
+from portal.core.assurance import Assurance
+from portal.identity.people.service import PERSON_RENAMED_JOB
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
+from portal.members import service as members
+from portal.members.registry.service import MEMBER_RENAMED_JOB
+from portal.members.seats.authority import request_name_verification
+from portal.signoffs.answers.company_names import request_name_confirmation
 from portal.signoffs.requests import dispatch
 from portal.signoffs.rounds import closing, deadline_warning, progress, reminders
+from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.rounds.queries import list_unissued_rounds
 from portal.signoffs.schedule import confirmation
 from portal.works import service as works
 
 
 def register_jobs(jobs: JobRegistry) -> None:
     jobs.add_handler(Lane.fast, works.LIST_SUBMITTED_JOB, confirmation.handle_list_submitted)
+    jobs.add_handler(Lane.fast, MEMBER_RENAMED_JOB, _handle_member_renamed)
+    jobs.add_handler(Lane.fast, PERSON_RENAMED_JOB, _handle_person_renamed)
     jobs.add_periodic(
         Lane.fast,
         "signoffs.report",
@@ -55,6 +67,19 @@ def register_jobs(jobs: JobRegistry) -> None:
         run=_hand_over_requests,
         due=throttle_check(timedelta(minutes=10), lambda _act: bool(db.fetch(dispatch.find_replaced))),
     )
+
+
+def _handle_member_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
+    for view in db.fetch(list_unissued_rounds, payload["member_id"]):
+        db.run(request_name_confirmation, act, round_id=view.id, member_id=payload["member_id"])
+
+
+def _handle_person_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
+    """Ask staff to verify the new name for each seat in which it prevents signing."""
+    for seat in db.fetch(members.list_person_seats, payload["person_id"]):
+        levels = {get_assurance(view.frame) for view in db.fetch(list_unissued_rounds, seat.member_id)}
+        if seat.unverified or Assurance.strict in levels:
+            db.run(request_name_verification, act, seat_id=seat.id)
 
 
 def _hand_over_requests(act: Actor) -> None:

@@ -296,6 +296,27 @@ class Signoff(Base):
     )
 
 
+class SignedName(Base):
+    """A name that a company answered under or confirmed. The latest one is printed instead of the roll's."""
+
+    __tablename__ = "signed_name"
+
+    round_id: Mapped[str] = mapped_column(Id, primary_key=True)
+    member_id: Mapped[str] = mapped_column(Id, primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, comment="1, 2, 3 … within round and member")
+    spelling: Mapped[Any] = mapped_column(Json, comment="names, legal_name, language and reading")
+    evidence: Mapped[Any] = mapped_column(Json, comment="the sign-off, or who confirmed the name and how")
+    at: Mapped[datetime] = mapped_column(Instant)
+
+    __table_args__ = (
+        sa.ForeignKeyConstraint(
+            ["round_id", "member_id"],
+            ["roll_entry.round_id", "roll_entry.member_id"],
+            name="fk_signed_name_roll_entry",
+        ),
+    )
+
+
 class DeferredSignoff(Base):
     """A late signature that the officer was not shown. It counts in the next supplement instead."""
 
@@ -432,6 +453,7 @@ append_only(DeadlineChange.__table__)
 append_only(Reminder.__table__)
 append_only(RollEntry.__table__)
 append_only(Signoff.__table__)
+append_only(SignedName.__table__)
 append_only(DeferredSignoff.__table__)
 append_only(PreparedAnswer.__table__)
 append_only(Countersignature.__table__)

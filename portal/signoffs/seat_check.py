@@ -19,7 +19,12 @@ from portal.signoffs.rounds.frame import get_assurance
 
 
 def require_live_seat(
-    session: Session, act: Actor, permission: Permission, *, binding: bool = True
+    session: Session,
+    act: Actor,
+    permission: Permission,
+    *,
+    binding: bool = True,
+    frame: Mapping[str, Any] | None = None,
 ) -> Mapping[str, Any] | None:
     """Raise `Forbidden` unless the actor has an active seat with a role that grants *permission*.
 
@@ -29,6 +34,7 @@ def require_live_seat(
     Returns the authority record for the evidence, or None for the system actor or a seat without one.
     For an actor whose role comes from a signature request, the request takes the place of the seat. Its
     signer must have declared their authority, unless the answer is not *binding*: a decline or an abstention.
+    With the *frame* of a Strict round, the authority must have been verified for the actor's current name.
     """
     if act.person_id is None or Role.system in act.roles:
         return None
@@ -37,6 +43,8 @@ def require_live_seat(
     seat = members.lock_own_seat(session, act, *POLICY[permission].roles)
     if seat is None:
         raise Forbidden(msg("You no longer have permission to do this."))
+    if seat.renamed and frame is not None and get_assurance(frame) is Assurance.strict:
+        raise Forbidden(msg("The association must verify your new name before you can sign this letter."))
     return members.authority_record(session, seat.standing) if seat.standing else None
 
 

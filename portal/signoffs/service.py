@@ -79,6 +79,7 @@ from portal.signoffs.rounds.queries import (
     to_roll_line,
 )
 from portal.signoffs.rounds.reminders import get_reminder_history
+from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.rounds.what_if import simulate_approvals
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.tally import (
@@ -271,7 +272,7 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
     if view.visibility is Visibility.names:
         signoffs = get_narrowed_answers(session, view, at)
         public_ids = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
-        names = [line.names for line in get_roll(session, round_id) if line.member_id in public_ids]
+        names = [line.names for line in get_signed_roll(session, round_id) if line.member_id in public_ids]
     return MemberBallot(
         view,
         to_roll_line(entry),

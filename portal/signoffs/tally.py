@@ -41,7 +41,8 @@ from portal.signoffs.quorum.evaluation import (
     evaluate_quorum,
 )
 from portal.signoffs.quorum.rules import NO_MINIMUM
-from portal.signoffs.rounds.queries import get_roll, get_round_row, list_amendments
+from portal.signoffs.rounds.queries import get_round_row, list_amendments
+from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.schedule import snapshots
 
 _MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
@@ -352,7 +353,7 @@ def build_voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) ->
 
 def load_voters(session: Session, row: Round, signoffs: Mapping[str, SignoffView]) -> tuple[Voter, ...]:
     """Return `build_voters` for the round, less the signed works that were removed before it closed."""
-    voters = build_voters(get_roll(session, row.id), signoffs)
+    voters = build_voters(get_signed_roll(session, row.id), signoffs)
     if not counts_works(row.rule["condition"]):
         return voters
     removed = snapshots.count_removed_works(session, row, signoffs.values())

@@ -31,6 +31,8 @@ from portal.signoffs.models import (
     is_supporter_id,
 )
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, list_named_members
+from portal.signoffs.rounds.queries import to_roll_line
+from portal.signoffs.rounds.signed_names import apply_signed_names
 
 
 @dataclass(frozen=True)
@@ -133,9 +135,8 @@ def _query_groups(round_id: str, named: tuple[str, ...]) -> sa.Executable:
 
 
 @db.prepared_query
-def _query_names(round_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
-    query = sa.select(RollEntry.member_id, RollEntry.names)
-    return query.where(RollEntry.round_id == round_id, RollEntry.member_id.in_(member_ids))
+def _query_entries(round_id: str, member_ids: tuple[str, ...]) -> sa.Select[RollEntry]:
+    return sa.select(RollEntry).where(RollEntry.round_id == round_id, RollEntry.member_id.in_(member_ids))
 
 
 @db.prepared_query
@@ -164,7 +165,9 @@ def load_vote_groups(
     an amendment is a group of its own. Works are not counted.
     """
     groups = _list_groups(session, row)
-    names = dict(_query_names(session, row.id, tuple(group.named for group in groups if group.named)))
+    entries = _query_entries(session, row.id, tuple(group.named for group in groups if group.named))
+    lines = [to_roll_line(entry) for entry in entries]
+    names = {line.member_id: line.names for line in apply_signed_names(session, row.id, lines)}
     voters = [
         Voter(group.member_id, group.category, group.weight, 0, names.get(group.named, {}), group.members)
         for group in groups

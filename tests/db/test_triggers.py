@@ -39,6 +39,7 @@ APPEND_ONLY_TABLES = {
         "reservation",
         "round_snapshot",
         "deferred_signoff",
+        "signed_name",
     ),
     *("amendment", "objection", "correction", "heard_answer", "heard_outcome", "prepared_answer"),
     # what was voted on, and what was issued

@@ -34,6 +34,7 @@ from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.readiness import SealFacts
+from portal.signoffs.rounds.signed_names import get_signed_roll
 
 api = OperationGroup("rounds", msg("Votes"))
 READ, WRITE = Scope.rounds_read, Scope.rounds_write
@@ -261,7 +262,7 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
             state=states.get(member.member_id, "unanswered"),
             **_serialize_answer(answers.get(member.member_id)),
         )
-        for member in signoffs.get_roll(session, round_id)
+        for member in get_signed_roll(session, round_id)
     )
     return paging.page(items, lambda member: member.member_id)
 

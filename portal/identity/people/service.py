@@ -20,6 +20,7 @@ from portal.core.ids import new_id
 from portal.identity.models import Person
 from portal.identity.people import passwords
 from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.jobs import queue
 
 PREFERENCES: Final[Mapping[str, frozenset[str]]] = {
     "calendar": frozenset(CALENDARS),
@@ -156,18 +157,24 @@ def current_person(act: Actor) -> str:
     return act.person_id
 
 
+PERSON_RENAMED_JOB: Final = "signoffs.report_person_rename"
+
+
 def edit_account(
     session: Session, act: Actor, *, name: str, language: str, preferences: Mapping[str, str] | None = None
 ) -> PersonView:
     """Update the actor's name, language and *preferences* (see `PREFERENCES`; None leaves them unchanged).
 
-    Existing signatures keep the old name. Binding roles are suspended until the association verifies the new
-    name (`portal.members.seats.service`). Raises `ValidationError` for an invalid name or preference.
+    Existing signatures keep the old name. At Strict assurance, binding roles are suspended and staff are
+    asked to verify the new name. Raises `ValidationError` for an invalid name or preference.
     """
     current_person(act)
     if problem := get_person_name_error(name):
         raise ValidationError([FieldError("name", problem)])
     row = db.lock_row(session, Person, act.person_id)
+    if row.name != name.strip():
+        job_key = f"{PERSON_RENAMED_JOB}:{new_id()}"
+        queue.enqueue_job(session, PERSON_RENAMED_JOB, job_key, {"person_id": row.id}, act.at)
     row.name, row.language = name.strip(), language if language in LANGUAGES else row.language
     for key, value in (preferences or {}).items():
         if value and value not in PREFERENCES[key]:

@@ -45,14 +45,15 @@ from portal.letters.register.public_text import iter_withheld
 from portal.lib.company_names import get_base_key
 from portal.members import service as members
 from portal.members.aliases import map_aliases
-from portal.members.names import printed_name
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.company_names import format_name
 from portal.signoffs.dto import IssuanceSnapshot
 from portal.signoffs.offline.queries import list_pending_withdrawals
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.rounds import frame, freezing, progress
 from portal.signoffs.rounds.preflight import PlannedLetter
 from portal.signoffs.rounds.roll import build_roll, parse_rule_for_roll
+from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.supporters import list_awaited_supporters
 
 
@@ -247,7 +248,7 @@ def review_round(session: Session, act: Actor, *, round_id: str, house: Installa
     findings = (
         *_check_withdrawals(session, round_id),
         *checked.findings,
-        *_check_renamed(session, checked.record),
+        *_check_unconfirmed_names(session, frozen, checked.record),
         *map(
             _describe_changed_exhibit, frame.list_changed_exhibits(session, frozen.campaign_id, frozen.frame)
         ),
@@ -259,23 +260,27 @@ def review_round(session: Session, act: Actor, *, round_id: str, house: Installa
     return RoundReview(findings, count_contents(session, frozen, checked.record, checked.works, awaited))
 
 
-def _check_renamed(session: Session, full: Mapping[str, Any]) -> Iterator[Finding]:
-    """Warn of each signatory whose printed name, fixed when signing opened, has since been replaced."""
-    printed = {
-        entry["member"]: entry["names"]
+def _check_unconfirmed_names(
+    session: Session, frozen: IssuanceSnapshot, full: Mapping[str, Any]
+) -> Iterator[Finding]:
+    """Report each named signatory that has not confirmed its corrected name."""
+    view = signoffs.get_round_unchecked(session, frozen.round_id)
+    renamed_ids = map_aliases(session).keys() & {
+        entry["member"]
         for entry in full["signatories"]["named"]
         if entry["consent"] != records.Consent.unnamed
     }
-    for member_id, current in members.member_names(session, printed.keys() & map_aliases(session)).items():
-        for language, name in printed[member_id].items():
-            if name not in current.values():
-                message = msg(
-                    "%(old)s is now called %(new)s, but the letter prints the name that it signed under. "
-                    "To print the new name, send the letter for signature again.",
-                    old=name,
-                    new=printed_name(current, language),
-                )
-                yield Finding("renamed", message)
+    lines = [line for line in frozen.roll if line.member_id in renamed_ids]
+    for signed, current in zip(lines, apply_current_names(session, lines), strict=True):
+        old, new = format_name(view, signed), format_name(view, current)
+        if old != new:
+            message = msg(
+                "%(new)s has not confirmed its corrected name, so the letter prints “%(old)s”. "
+                "Names cannot change after the first countersignature.",
+                old=old,
+                new=new,
+            )
+            yield Finding("renamed", message)
 
 
 def check_round(session: Session, act: Actor, *, round_id: str, house: Installation) -> tuple[Finding, ...]:

@@ -28,6 +28,7 @@ from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.dto import RoundView
 from portal.signoffs.requests.service import LinkView, get_granted_request
 from portal.signoffs.requests.stage import get_stage
+from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.views.links import with_link
 from portal.web.access import public, route
 from portal.web.context import current_actor, current_language
@@ -85,7 +86,7 @@ def _send_preview(act: Actor, view: RoundView | DraftTerms) -> ResponseReturnVal
     installation = current_installation()
     zone = db.fetch(members.get_time_zone, installation.settings)
     roll = (
-        db.fetch(signoffs.get_roll, view.id)
+        db.fetch(apply_current_names, db.fetch(signoffs.get_roll, view.id))
         if isinstance(view, RoundView) and "issuers" in view.frame
         else ()
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import unicodedata
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -18,6 +18,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
+from portal.jobs import queue
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
 from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.models import Association, Member, MemberKind, Merged
@@ -135,6 +136,8 @@ def update_association_settings(
 
 # --- Members ---
 
+MEMBER_RENAMED_JOB: Final = "signoffs.report_member_rename"
+
 
 def _drop_blank(texts: Mapping[str, str]) -> dict[str, str]:
     return {key: text.strip() for key, text in texts.items() if text and text.strip()}
@@ -216,7 +219,7 @@ def edit_member(
     shown: str,
     require_reading: bool = True,
 ) -> MemberView:
-    """Update a member. *shown* is the digest that the form displayed. Signatures keep the old names.
+    """Update a member. *shown* is the digest that the form displayed.
 
     See `create_member` for *require_reading*.
     """
@@ -231,7 +234,8 @@ def edit_member(
         )
     _check_unique(session, row, member_id)
     before, after = {*member.names.values(), member.legal_name}, {*row.names.values(), row.legal_name}
-    if before != after:
+    if (member.names, member.legal_name) != (row.names, row.legal_name):
+        enqueue_rename_job(session, act, member_id)
         member.former_names = sorted(before.union(member.former_names or ()) - after - {""})
     is_new_address = address_key(row.contact_email) != address_key(member.contact_email)
     if is_new_address or row.contact_name not in {None, member.contact_name}:
@@ -247,6 +251,12 @@ def edit_member(
     session.flush()
     log.append(session, act, "members:member:edited", member.id, {"names": dict(member.names)})
     return member_view(member)
+
+
+def enqueue_rename_job(session: Session, act: Actor, member_id: str) -> None:
+    """Have the member asked to confirm its new name in each unissued letter that it has signed."""
+    key = f"{MEMBER_RENAMED_JOB}:{new_id()}"
+    queue.enqueue_job(session, MEMBER_RENAMED_JOB, key, {"member_id": member_id}, act.at)
 
 
 def _get_name_key(name: str) -> tuple[str, ...]:

@@ -105,6 +105,17 @@ def claim_authority(
     return claim_view(session, claim)
 
 
+def request_name_verification(session: Session, act: Actor, *, seat_id: str) -> None:
+    """Ask staff to verify a renamed holder again, with the same documents, unless a claim is pending."""
+    row = db.lock_row(session, Seat, seat_id)
+    seat = load_seat(session, seat_id)
+    if seat.standing and seat.renamed and seat.claim_id is None and not seat.expired(act.at):
+        claim = authority_store.create_claim(session, act, row, seat.standing.basis, claimed_by=None)
+        for file_row in _select_files(session, seat.standing.id):
+            session.add(AuthorityFile(**{**file_row._asdict(), "id": new_id(), "authority_id": claim.id}))
+        authority_emails.notify_verifiers(session, act, claim_id=claim.id, seat=seat)
+
+
 def _require_other_person(act: Actor, seat: SeatView) -> None:
     """Raise `Forbidden` if the actor holds the seat, or has the same name as its holder."""
     if Role.system in act.roles:

@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session, aliased
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding, step_up_binding_with_input
+from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
@@ -30,6 +31,7 @@ from portal.members.authority_rules import (
 )
 from portal.members.dto import Recipient, SeatView
 from portal.members.models import Authority, AuthorityState, Member, Seat
+from portal.members.registry.service import find_association
 from portal.members.seats import authority_store, emails
 from portal.members.seats.safeguards import check_administrator_remains, check_manager_remains
 
@@ -115,7 +117,7 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
                 row.language,
                 row.member_id,
                 row.names,
-                get_effective_roles(granted, authority, name=row.name, at=at),
+                get_effective_roles(granted, authority, name=_get_name_to_check(session, row), at=at),
                 granted,
                 row.title,
                 authority,
@@ -126,6 +128,13 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
             )
         )
     return tuple(views)
+
+
+def _get_name_to_check(session: Session, row: Any) -> str:
+    """Return the name that a seat's authority must cover. At Standard, it survives a change of name."""
+    is_renamed = row.verified_name not in (None, row.name)
+    association = find_association(session, None) if is_renamed else None
+    return str(row.verified_name if association and association.assurance is Assurance.standard else row.name)
 
 
 def _read_basis(row: Any, prefix: str) -> AuthorityBasis:

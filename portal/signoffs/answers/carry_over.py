@@ -1,6 +1,7 @@
 """Copy deferred signatures into the next supplement's round. Nothing here checks access.
 
-A copy keeps the signer's evidence, time and consents. Its ``carried`` holds the ``id``, ``digest`` and
+A copy keeps the signer's evidence, time, consents and company name.
+Its ``carried`` holds the ``id``, ``digest`` and
 ``round`` of the sign-off that the signer gave, and the time of copying (``at``).
 """
 
@@ -16,6 +17,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.signoffs import emails, tally
+from portal.signoffs.answers.company_names import format_name, store_signed_name
 from portal.signoffs.answers.service import store_signoffs
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import DeferredSignoff, RollEntry, Round, Signoff
@@ -25,6 +27,7 @@ from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.rounds.opening import notify_dropped_supporters
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.roll import serialize_roll_line
+from portal.signoffs.rounds.signed_names import apply_signed_names
 
 
 def lock_deferred(session: Session, round_id: str) -> list[SignoffView]:
@@ -56,11 +59,16 @@ def copy_signatures(
         )
         return
     for signoff in signatures:
+        line = get_roll_line(session, source.id, signoff.member_id)
         if session.get(RollEntry, (target.id, signoff.member_id)) is None:
-            line = get_roll_line(session, source.id, signoff.member_id)
             session.add(RollEntry(round_id=target.id, **serialize_roll_line(line)))
             session.flush()
         if not tally.list_signoff_history(session, target.id, signoff.member_id):
+            (signed,) = apply_signed_names(session, source.id, [line])
+            if format_name(target, signed) != format_name(
+                target, get_roll_line(session, target.id, line.member_id)
+            ):
+                store_signed_name(session, act, target.id, signed, {"signoff": signoff.digest})
             store_signoffs(session, act, [_build_copy(session, act, signoff.id, target)])
 
 

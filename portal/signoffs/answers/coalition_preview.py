@@ -23,7 +23,8 @@ from portal.signoffs.rounds.coalition import (
     get_industry_labels,
     render_coalition_paragraph,
 )
-from portal.signoffs.rounds.queries import get_roll, to_roll_line
+from portal.signoffs.rounds.queries import to_roll_line
+from portal.signoffs.rounds.signed_names import apply_current_names, get_signed_roll
 
 
 def preview_coalition_paragraph(
@@ -68,10 +69,10 @@ def _load_visible_answers(
 ) -> tuple[Mapping[str, RollLine], Mapping[str, SignoffView]]:
     """Return the roll and current sign-offs, or only the reader's own if others are hidden."""
     if reader is None or view.visibility is Visibility.names:
-        lines = {line.member_id: line for line in get_roll(session, view.id)}
+        lines = {line.member_id: line for line in get_signed_roll(session, view.id)}
         return lines, tally.current_signoffs(session, view.id, at)
     own_entry = db.get_row(session, RollEntry, view.id, reader)
-    lines = {reader: to_roll_line(own_entry)} if own_entry else {}
+    lines = {reader: apply_current_names(session, [to_roll_line(own_entry)])[0]} if own_entry else {}
     if not history.list_round_signoffs(session, view, reader):  # The signing page has already run this query.
         return lines, {}
     return lines, tally.get_member_signoff(session, view.id, reader, at)

@@ -1,6 +1,6 @@
 """A member's entry in the letter's list of signatories: what the page shows and the sign-off then records.
 
-The names are frozen with the roll. The signer and the logo can change until the moment of signing, so the
+For names, see `company_names`. The signer and the logo can change until the moment of signing, so the
 page posts back their digest, and only what it displayed is recorded and printed.
 """
 

@@ -78,8 +78,9 @@ def lift_reservation(
     require_permission(act, Permission.reservation_lift, about=binding)
     reservation, signoff = _lock_reservation(session, reservation_id, round_id)
     require_permission(act, Permission.reservation_lift, member_id=signoff.member_id, about=binding)
-    require_live_seat(session, act, Permission.reservation_lift)
-    require_not_replaced_in_round(session, act, session.get_one(Round, signoff.round_id))
+    row = session.get_one(Round, signoff.round_id)
+    require_live_seat(session, act, Permission.reservation_lift, frame=row.frame)
+    require_not_replaced_in_round(session, act, row)
     _require_unsettled(session, act, signoff.round_id)
     current = tally.get_latest_answers_for(session, signoff.round_id, [signoff.member_id]).get(
         signoff.member_id

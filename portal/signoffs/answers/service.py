@@ -22,7 +22,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.drafting import read_confirmations
 from portal.signoffs import emails, tally
-from portal.signoffs.answers import merged_entries, preparation
+from portal.signoffs.answers import company_names, merged_entries, preparation
 from portal.signoffs.answers.entry import (
     add_english_title,
     add_latin_name,
@@ -63,7 +63,12 @@ from portal.signoffs.receipts.labels import format_printed_person
 from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.deferral import require_not_carried
 from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
-from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, get_round_row
+from portal.signoffs.rounds.queries import (
+    build_round_view,
+    get_revision_by_digest,
+    get_round_row,
+    to_roll_line,
+)
 from portal.signoffs.rounds.returning import return_if_quorum_lost
 from portal.signoffs.seat_check import require_live_seat
 
@@ -74,7 +79,7 @@ class NewSignoff:
 
     ``authority`` comes from `require_live_seat`. ``evidence`` holds any of the optional arguments of
     `build_signoff_document`: ``prepared``, ``recorded``, ``after_number``, ``printed`` and ``voided``.
-    For ``is_confirmed``, see `store_signoffs`.
+    For ``is_confirmed``, see `store_signoffs`. ``company_name`` is as in `submit_signoff`.
     """
 
     round: RoundView
@@ -88,6 +93,7 @@ class NewSignoff:
     authority: Mapping[str, Any] | None = None
     evidence: Mapping[str, Any] = field(default_factory=dict)
     is_confirmed: bool = False
+    company_name: str | None = ""
 
 
 def submit_signoff(
@@ -105,6 +111,7 @@ def submit_signoff(
     latin_name: str | None = None,
     english_title: str = "",
     printed_person: Mapping[str, str] | None = None,
+    company_name: str | None = None,
 ) -> ReceiptView:
     """Record the member's sign-off, superseding any earlier one, and return the receipt.
 
@@ -114,7 +121,8 @@ def submit_signoff(
     *reason* to a decline. *entry* is the digest of the displayed `PrintedEntry`; without it, the letter
     prints no signer or logo for the member, unless that is a joint issuer. *latin_name* is the signer's name
     in Latin script; None keeps the one that the signer gave before. *printed_person* is printed instead of
-    the signer: see `parse_printed_person`.
+    the signer: see `parse_printed_person`. *company_name* is the displayed `format_name`; None means the
+    current name, and "" leaves a corrected name to be confirmed separately.
 
     Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
     or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
@@ -135,7 +143,9 @@ def submit_signoff(
             receipt.signoff, decision, fitted, reason, reservation, None if printed_person is None else other
         )
         return receipt
-    authority = require_live_seat(session, act, Permission.signoff_place, binding=decision in APPROVALS)
+    authority = require_live_seat(
+        session, act, Permission.signoff_place, binding=decision in APPROVALS, frame=row.frame
+    )
     view = build_round_view(session, row)
     view = restrict_to_supporter(view) if line.kind == SUPPORTER_KIND else view
     submission = _require_answerable(session, act, view, line, decision, shown)
@@ -161,6 +171,7 @@ def submit_signoff(
         authority=authority,
         evidence={"prepared": prepared, "printed": {**(printed or {}), **other} or None},
         is_confirmed=True,
+        company_name=company_name,
     )
     return record_signoff(session, act, new)
 
@@ -384,14 +395,21 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
         new.decision is not Decision.withdraw or not act.is_staff
     ):  # Also possible after the member has left.
         campaigns.ensure_joined(session, act, new.round.campaign_id, member_id)
+    signed, current = company_names.load_names(session, new.round.id, to_roll_line(new.line))
+    new = replace(new, line=current if _accepts_name(new, current) else signed)
     last = db.first_or_none(_query_last_sequence(session, new.round.id, member_id))
     read_at = read_confirmations.get_read_time(session, act, revision_id=new.round.revision_id)
     columns = build_signoff_row(act, new, sequence=last.sequence + 1 if last else 1, read_at=read_at)
     (stored,) = store_signoffs(session, act, [columns], is_confirmed=new.is_confirmed)
     row = Signoff(**stored)
+    if new.line != signed:
+        company_names.store_signed_name(session, act, row.round_id, current, {"signoff": row.digest})
+    elif signed != current:
+        company_names.request_name_confirmation(session, act, round_id=row.round_id, member_id=member_id)
     if new.reservation is not None:
         _create_reservation(session, act, new.round, row, new.reservation)
     email_context = {
+        "member": dict(current.names),
         "decision": new.decision.value,
         "digest": row.digest,
         "signoff_id": row.id,
@@ -403,6 +421,17 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
     }
     emails.queue_receipt_emails(session, act, round_=new.round, signoff_id=row.id, context=email_context)
     return build_receipt_view(session, row, new.round)
+
+
+def _accepts_name(new: NewSignoff, current: RollLine) -> bool:
+    """Return True if the answer is given under the *current* name.
+
+    Raises `StaleDataError` if its form showed another. An offline answer then keeps the signed name.
+    """
+    is_current = new.company_name in (None, company_names.format_name(new.round, current))
+    if new.company_name and not is_current and "recorded" not in new.evidence:
+        raise StaleDataError(company_names.NAME_CHANGED_MESSAGE)
+    return is_current
 
 
 def build_signoff_row(
@@ -465,7 +494,7 @@ def store_signoffs(
     """Insert and log results of `build_signoff_row`, and return them as stored. Package-internal.
 
     *is_confirmed* means that the company stated these consents explicitly, through its signer or an offline
-    answer. Any other row passes through `narrow_signoff_rows`.
+    answer. Any other row passes through `narrow_signoff_rows`, and does not accept a corrected name.
     """
     rows = rows if is_confirmed else narrow_signoff_rows(session, rows)
     db.bulk_insert(session, Signoff.__table__, rows)
@@ -473,6 +502,10 @@ def store_signoffs(
         # Omit the member and decision. The public sees only a commitment, but staff can read the payload.
         payload = {"round": row["round_id"], "act": row["digest"]}
         log.append(session, act, receipt_document.SIGNOFF_LOG_KIND, row["id"], payload)
+        if not is_confirmed and row["consents"] and not row["act"].get("supporter"):
+            company_names.request_name_confirmation(
+                session, act, round_id=row["round_id"], member_id=row["member_id"]
+            )
     return rows
 
 

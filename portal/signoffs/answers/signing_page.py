@@ -21,6 +21,7 @@ from portal.members import service as members
 from portal.members.names import describe_list_position, is_sortable
 from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
+from portal.signoffs.answers.company_names import find_name_to_confirm, format_name
 from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry, wants_latin_name
 from portal.signoffs.answers.history import get_earlier_consents, get_last_latin_name, get_last_printed_person
 from portal.signoffs.answers.preparation import (
@@ -38,8 +39,10 @@ from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.case_queries import list_roll_names
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.signoffs.rounds.queries import get_roll_line
+from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.schedule.listing_limits import count_listed_works
 from portal.signoffs.schedule.marks import list_marked_titles
 from portal.works import service as works
@@ -76,6 +79,7 @@ class SigningPage:
 
     ``can_answer``: the reader can sign or prepare an answer here, if need be after signing in.
     ``next_round_id``: the later round of this letter in which the company has been asked since.
+    ``line`` has the company's current name. ``asks_name``: the page offers to confirm it.
     """
 
     round: RoundView
@@ -90,6 +94,12 @@ class SigningPage:
     can_answer: bool
     own: CompanyData | None = None
     next_round_id: str | None = None
+    asks_name: bool = False
+
+    @property
+    def company_name(self) -> str:
+        """The company's names as the letter would print them."""
+        return format_name(self.round, self.line)
 
     @property
     def is_title_optional(self) -> bool:
@@ -127,7 +137,8 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     if isinstance(source, LinkView):
         return _load_for_link(session, act, source)
     ballot = service.get_ballot(session, act, round_id=source)
-    view, line, is_open = ballot.round, ballot.line, ballot.round.accepts_answers(act.at)
+    view, is_open = ballot.round, ballot.round.accepts_answers(act.at)
+    (line,) = apply_current_names(session, [ballot.line])
     # A member on the roll can read the round's text even after leaving the campaign.
     document = drafting.load_revision(session, view.revision_id).document
     submission = works.get_latest_submission(session, view.campaign_id, line.member_id)
@@ -172,6 +183,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             marked=list_marked_titles(session, view, submission) if submission and is_open else (),
         ),
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
+        asks_name=bool(ballot.acts and find_name_to_confirm(session, view, line.member_id)),
     )
 
 
@@ -198,7 +210,7 @@ def load_supplement_page(session: Session, act: Actor, page: SigningPage) -> Sig
 def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
     view = link.round
     assert view is not None  # A draft has a page of its own.
-    line = get_roll_line(session, view.id, link.member_id)
+    (line,) = apply_current_names(session, [get_roll_line(session, view.id, link.member_id)])
     return SigningPage(
         round=view,
         line=line,
@@ -210,7 +222,17 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         digests=get_current_digests(view, None),
         is_open=view.accepts_answers(act.at),
         can_answer=view.accepts_answers(act.at) and not _joined_by_signing(session, view, line),
+        asks_name=view.accepts_names and _was_renamed(session, view, line),
     )
+
+
+def _was_renamed(session: Session, view: RoundView, current: RollLine) -> bool:
+    """Return True if the company was asked under another name. This reveals nothing about any answer."""
+    if "supplements" in view.frame:  # A signature may have been carried over from an earlier round.
+        asked = {name for key, name in list_roll_names(session, view.campaign_id) if key == current.member_id}
+        if asked - {*current.names.values(), current.legal_name}:
+            return True
+    return format_name(view, current) != format_name(view, get_roll_line(session, view.id, current.member_id))
 
 
 def _joined_by_signing(session: Session, view: RoundView, line: RollLine) -> bool:

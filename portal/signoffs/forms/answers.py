@@ -93,6 +93,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     consents = HiddenField()
     frame = HiddenField()
     entry = HiddenField()
+    company_name = HiddenField()
     earlier = HiddenField()  # See `portal.signoffs.answers.confirmation`.
     seen_answer = HiddenField()  # See `submit_answer`.
     key = HiddenField()
@@ -286,6 +287,12 @@ class LiftReservationForm(DisplayBoundForm):
     """Confirmation that a member lifts its reservation. ``shown`` is the digest of staff's reply."""
 
     permission = Permission.reservation_lift
+
+
+class ConfirmNameForm(DisplayBoundForm):
+    """Confirmation of a corrected company name, which ``shown`` holds."""
+
+    permission = Permission.signoff_place
 
 
 class ReservationAnswerForm(Form):

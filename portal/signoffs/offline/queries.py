@@ -20,7 +20,7 @@ from portal.members import service as members
 from portal.members.seats.authority import EvidenceStore
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import Decision, RollEntry
+from portal.signoffs.models import Decision
 from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome
 from portal.signoffs.preconditions import (
     get_removal_error,
@@ -115,12 +115,11 @@ def load_offline_answers(
 
 def to_offline_view(session: Session, row: OfflineAnswer) -> OfflineAnswerView:
     """Convert an `OfflineAnswer` row and its outcome to the DTO. Package-internal."""
-    line = session.get_one(RollEntry, (row.round_id, row.member_id))
     view = OfflineAnswerView(
         row.id,
         row.round_id,
         row.member_id,
-        line.names,
+        members.load_member(session, row.member_id).names,
         row.heard,
         row.content,
         row.shown,

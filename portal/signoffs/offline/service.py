@@ -32,6 +32,7 @@ from portal.members.authority_rules import is_same_person_name
 from portal.members.seats.authority import EvidenceStore
 from portal.signoffs import tally
 from portal.signoffs.answers import preparation
+from portal.signoffs.answers.company_names import format_name
 from portal.signoffs.answers.entry import parse_printed_person
 from portal.signoffs.answers.service import (
     NewSignoff,
@@ -64,8 +65,9 @@ from portal.signoffs.preconditions import (
 )
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
 from portal.signoffs.rounds.closing import close_if_past_deadline
-from portal.signoffs.rounds.queries import build_round_view
+from portal.signoffs.rounds.queries import build_round_view, get_roll_line
 from portal.signoffs.rounds.returning import return_if_quorum_lost
+from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
 OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"
@@ -129,6 +131,8 @@ def record_offline_answer(
             printed = parse_printed_person(view.frame, member_id, naming, printed_person)
         content = preparation.serialize_answer(decision, parsed_consents, reason, parsed_reservation)
         content |= {"printed": printed} if printed else {}
+        (line,) = apply_current_names(session, [get_roll_line(session, round_id, member_id)])
+        content["company_name"] = format_name(view, line)
     answer = OfflineAnswer(
         id=new_id(),
         round_id=round_id,
@@ -376,6 +380,7 @@ def _create_signoff(
         reason=view.content["reason"],
         reservation=view.content["reservation"],
         evidence={"recorded": _build_provenance(act, view), "printed": view.content.get("printed")},
+        company_name=view.content.get("company_name", ""),
         is_confirmed=True,  # Only stated consents are entered, on a page that shows the earlier ones.
     )
     return find_receipt_by_key(session, line, signoff.key) or record_signoff(session, act, signoff)

@@ -27,13 +27,13 @@ from portal.signoffs.models import (
     RoundState,
 )
 from portal.signoffs.offline.queries import require_no_pending_withdrawal
-from portal.signoffs.quorum.evaluation import Verdict
+from portal.signoffs.quorum.evaluation import Verdict, describe_quorum_rule
 from portal.signoffs.rounds.queries import (
     build_round_view,
     find_carried_row,
-    get_roll,
     get_round_row,
 )
+from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.schedule import changes
 
 
@@ -118,7 +118,7 @@ def preview_issuance(session: Session, act: Actor, *, round_id: str) -> Issuance
 def _build_snapshot(
     session: Session, at: datetime, row: Round, view: RoundView, verdict: Verdict
 ) -> IssuanceSnapshot:
-    lines, signoffs = get_roll(session, row.id), get_narrowed_answers(session, view, at)
+    lines, signoffs = get_signed_roll(session, row.id), get_narrowed_answers(session, view, at)
     revision = drafting.load_revision(session, view.revision_id)
     mandate = row.consent_texts["texts"]["mandate"]
     return IssuanceSnapshot(
@@ -130,7 +130,7 @@ def _build_snapshot(
         revision_digest=revision.digest,
         document=revision.document,
         rule=row.rule,
-        rule_sentence=view.rule_sentence,
+        rule_sentence=describe_quorum_rule(row.rule, {line.member_id: line.names for line in lines}),
         verdict=verdict,
         roll=lines,
         signoffs=tally.filter_approvals(row.rule, signoffs),

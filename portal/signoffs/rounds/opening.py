@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from itertools import chain
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -15,6 +16,7 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
@@ -23,6 +25,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.readiness.signatory_checks import TYPED_SIGNATORIES
 from portal.members import service as members
+from portal.members.seats.authority import request_name_verification
 from portal.notifications import outbox
 from portal.signoffs import consents, emails
 from portal.signoffs.dto import RollLine, RoundView
@@ -157,8 +160,18 @@ def _record_opening(
     log.append(session, act, "signoffs:round:opened", view.id, _build_log_payload(view, len(member_ids)))
     lapse_requests(session, act, view)
     _carry_over_supporters(session, act, view)
+    if frame.get_assurance(view.frame) is Assurance.strict:
+        _report_renamed_signers(session, act, member_ids)
     if notify:
         emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=member_ids)
+
+
+def _report_renamed_signers(session: Session, act: Actor, member_ids: Sequence[str]) -> None:
+    """Ask staff to verify the signers and officers who changed their names while that needed no check."""
+    by_member = members.get_active_seats_by_member(session, member_ids)
+    for seat in chain(members.list_active_seats(session, None), *by_member.values()):
+        if seat.renamed:
+            request_name_verification(session, act, seat_id=seat.id)
 
 
 def _insert_round(

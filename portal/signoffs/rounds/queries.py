@@ -246,7 +246,18 @@ def get_member_round_ids(session: Session, member_id: str) -> frozenset[str]:
     return frozenset(session.scalars(query))
 
 
-def to_roll_line(row: RollEntry) -> RollLine:
+def list_unissued_rounds(session: Session, member_id: str | None) -> list[RoundView]:
+    """Return the rounds whose letter can still be issued: those that ask *member_id*, or all for None."""
+    query = sa.select(Round).where(
+        Round.state.in_((RoundState.open, RoundState.carried)), Round.frozen_at.is_(None)
+    )
+    if member_id is not None:
+        query = query.join(RollEntry, RollEntry.round_id == Round.id).where(RollEntry.member_id == member_id)
+    views = [build_round_view(session, row) for row in session.scalars(query).all()]
+    return [view for view in views if view.leads_to_letter]
+
+
+def to_roll_line(row: RollEntry | RollLine) -> RollLine:
     """Convert a `RollEntry` row to its DTO. Package-internal."""
     return RollLine(
         row.member_id,

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -13,9 +12,8 @@ from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView, SignoffView
-from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.rounds.frame import has_schedule
-from portal.signoffs.rounds.queries import build_round_view
+from portal.signoffs.rounds.queries import list_unissued_rounds
 from portal.works import service as works
 
 
@@ -50,15 +48,8 @@ def handle_list_submitted(act: Actor, payload: Mapping[str, Any]) -> None:
 
 def report_unsigned_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:
     """Email the member's signatories once per submission and unnumbered letter whose approval predates it."""
-    query = sa.select(Round).join(RollEntry, RollEntry.round_id == Round.id)
-    query = query.where(
-        RollEntry.member_id == member_id,
-        Round.state.in_((RoundState.open, RoundState.carried)),
-        Round.frozen_at.is_(None),
-    )
-    for row in session.scalars(query).all():
-        view = build_round_view(session, row)
-        if view.campaign_id != campaign_id or not view.leads_to_letter:
+    for view in list_unissued_rounds(session, member_id):
+        if view.campaign_id != campaign_id:
             continue
         answers = tally.list_signoff_history(session, view.id, member_id)[-1:]
         for submission in find_unsigned_lists(session, view, answers).values():

@@ -26,6 +26,7 @@ from portal.signoffs.consents import Listing, Naming, fit_consents
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.schedule import snapshots
 from portal.signoffs.sign_on.entries import restrict_entries
 
@@ -88,7 +89,7 @@ def list_entries(session: Session, view: RoundView, at: datetime) -> list[Letter
             lines[key],
             signoff,
             printed[key],
-            _digest_entry(signoff, works[key]),
+            _digest_entry(lines[key], signoff, works[key]),
             describe_signer(signoff, view.frame, "UTC"),
         )
         for key, signoff in signatures.items()
@@ -100,19 +101,20 @@ def _lists_works(signoff: SignoffView) -> bool:
     return consents is not None and consents.naming != Naming.unnamed and consents.listing != Listing.withheld
 
 
-def _digest_entry(signoff: SignoffView, works: Collection[str]) -> list[str]:
-    """Return the digests of the naming, printed details and works. Names on a roll never change."""
+def _digest_entry(line: RollLine, signoff: SignoffView, works: Collection[str]) -> list[str]:
+    """Return the digests of the naming, printed details, works and company name."""
     consents = signoff.consents.as_json() if signoff.consents else {}
     parts = (
         consents.get("naming"),
         [signoff.printed_entry, signoff.recorded and signoff.recorded["said_by"]],
         [consents.get("listing"), hashlib.sha256("".join(works).encode()).hexdigest()] if works else None,
+        [line.names, line.legal_name],
     )
     return [digest_of(part)[:_DIGEST_LENGTH] for part in parts]
 
 
 def _get_lines(session: Session, view: RoundView) -> dict[str, RollLine]:
-    roll = (*get_roll(session, view.id), *get_roll(session, view.id, supporters=True))
+    roll = (*get_signed_roll(session, view.id), *get_roll(session, view.id, supporters=True))
     return {line.member_id: line for line in roll}
 
 
@@ -155,6 +157,7 @@ def _describe_differences(
                 msg("%(company)s changed how it is named", company=name),
                 msg("%(company)s has a different signer, job title or logo", company=name),
                 msg("the works listed for %(company)s have changed", company=name),
+                msg("%(company)s confirmed its corrected name", company=name),
             )
             parts = zip(messages, shown[member_id], current[member_id], strict=False)
             changed = [message for message, before, after in parts if before != after]

@@ -20,6 +20,7 @@ from portal.drafting.text.document import Document
 from portal.members import service as members
 from portal.signoffs import service
 from portal.signoffs.answers import merged_entries, participation
+from portal.signoffs.answers.company_names import NAME_CHANGED_MESSAGE
 from portal.signoffs.answers.confirmation import (
     ANSWER_CHANGED_MESSAGE,
     UNSEEN,
@@ -141,6 +142,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
             asks_list=bool(form.asks_list.data) and form.works_choice.data != NO_LIST,
             key=form.key.data or "",
             entry=form.entry.data or "",
+            company_name=form.company_name.data or "",
             latin_name=form.entered_latin_name,
             english_title=form.english_title.data or "",
             printed_person=form.entered_person,
@@ -297,7 +299,10 @@ def _refresh_digests(page: SigningPage, form: SignoffForm) -> tuple[FieldError, 
     new = {name: digest or "" for name, digest in page.digests.as_json().items()}
     if page.own is None or (form.earlier.data == UNSEEN and not form.submission.data):
         form.submission.data = new.pop("submission")  # A link does not show the list, so it has not changed.
-    return refresh_digest_fields(form, new, STALE_CONTENT_MESSAGES) + refresh_entry_field(form, page.entry)
+    form.company_name.data = form.company_name.data or page.company_name  # An older form has none.
+    new["company_name"] = page.company_name
+    messages = {**STALE_CONTENT_MESSAGES, "company_name": NAME_CHANGED_MESSAGE}
+    return refresh_digest_fields(form, new, messages) + refresh_entry_field(form, page.entry)
 
 
 def choose_text_language(document: Document) -> str:

@@ -34,6 +34,7 @@ from portal.signoffs.views.answers import (
     wants_to_edit,
 )
 from portal.signoffs.views.base import bp
+from portal.signoffs.views.company_names import confirm_name
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
 from portal.web.csrf import needs_emailed_code
@@ -101,6 +102,8 @@ def _continue_signed_in(link_view: LinkView, form: LinkForm) -> ResponseReturnVa
     act, round_id = current_actor(), link_view.round.id
     if form.task.data == LinkTask.comment:
         return comment(round_id)
+    if form.task.data == LinkTask.company:
+        return confirm_name(round_id)
     if form.task.data != LinkTask.sign:
         return keep_answer(round_id, form) or _redirect_to_task(link_view, LinkTask(form.task.data))
     if wants_to_edit(form) or not form.validate() or request.form.get("do") == "resend":

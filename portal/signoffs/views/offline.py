@@ -39,6 +39,7 @@ from portal.signoffs.offline.validation import CHANNEL_LABELS, Channel
 from portal.signoffs.offline.withdrawals import get_withdrawable_approval
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, get_current_digests, get_current_submission
 from portal.signoffs.rounds.queries import get_roll_line
+from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.views.base import bp, get_section_headings, merge_form_errors, refresh_digest_fields
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -64,7 +65,7 @@ def heard(round_id: str) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
     lines, answers = db.fetch(
         lambda session: (
-            service.get_roll(session, round_id),
+            apply_current_names(session, service.get_roll(session, round_id)),
             tally.get_latest_answers(session, round_id),
         )
     )
@@ -150,7 +151,7 @@ def _get_roll_line(round_id: str, member_id: str) -> service.RollLine:
     line = db.fetch(get_roll_line, round_id, member_id)
     if line.is_supporter:
         raise NotFound(msg("This company was not asked to sign this letter."))
-    return line
+    return db.fetch(apply_current_names, [line])[0]
 
 
 def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) -> ResponseReturnValue:

@@ -72,6 +72,6 @@ def test_officer_is_warned_that_renamed_signatory_keeps_its_old_name(portal):
     portal.carry()
     assert "renamed" not in {finding.code for finding in portal.check()}
     rename(portal, SIGNATORY, NEW)
-    assert f"{OLD} is now called {NEW}" in portal.get(
+    assert f"{NEW} has not confirmed its corrected name" in portal.get(
         portal.scenario.staff, f"/rounds/{portal.scenario.round.id}"
     )

@@ -1,0 +1,57 @@
+"""Apply corrected company names to a roll, which itself never changes. Nothing here checks access.
+
+A company's *current* name is the one in the member list. Its *signed* name is the last one that it answered
+under or confirmed, and is what the letter prints. A signed name shows that the company has answered, so a
+link without a code may show only the current one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.members import service as members
+from portal.members.dto import original_language
+from portal.signoffs.dto import RollLine
+from portal.signoffs.models import SignedName
+from portal.signoffs.rounds.queries import get_roll
+
+
+def apply_current_names(session: Session, lines: Sequence[RollLine]) -> tuple[RollLine, ...]:
+    """Return *lines* with the names and readings in the member list. Supporters keep theirs."""
+    current = members.load_members(session, [line.member_id for line in lines if not line.is_supporter])
+    return tuple(
+        replace(
+            line,
+            names=member.names,
+            legal_name=member.legal_name,
+            reading=member.reading,
+            language=original_language(member.names, line.country),
+        )
+        if (member := current.get(line.member_id))
+        else line
+        for line in lines
+    )
+
+
+def apply_signed_names(session: Session, round_id: str, lines: Sequence[RollLine]) -> tuple[RollLine, ...]:
+    """Return lines of the round's frozen roll with the names that the letter prints."""
+    latest = {row.member_id: row.spelling for row in _query_signed_names(session, round_id)} if lines else {}
+    return tuple(
+        replace(line, **latest[line.member_id]) if line.member_id in latest else line for line in lines
+    )
+
+
+def get_signed_roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
+    """Return the roll's members with the names that the letter prints."""
+    return apply_signed_names(session, round_id, get_roll(session, round_id))
+
+
+@db.prepared_query
+def _query_signed_names(round_id: str) -> sa.Executable:
+    query = sa.select(SignedName.member_id, SignedName.spelling).where(SignedName.round_id == round_id)
+    return query.order_by(SignedName.number)
