@@ -17,6 +17,7 @@ from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.answers.company_names import confirm_name
 from portal.signoffs.models import Countersignature
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.schedule.entries import list_entries, require_entries_seen
@@ -26,6 +27,7 @@ from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.support.queued_mail import list_mail
+from tests.support.scenarios.renames import rename_company
 
 PUBLIC = {**CONSENTS, "naming": "public"}
 
@@ -295,3 +297,24 @@ def test_summary_names_supporters_that_have_not_signed_again(case):
     page = client_of(case.app, scenario.officers[0]).get(f"/rounds/{scenario.round.id}").text
     summary = lxml.html.fromstring(page).get_element_by_id("letter-contents").text_content()
     assert "Tide Guild" in summary.partition("have not signed the current text")[2]
+
+
+@pytest.mark.integration
+def test_name_confirmed_after_the_officer_looked_is_shown_first_and_sorted(case):
+    scenario = case.scenario
+    scenario.carry()
+    rename_company(scenario, 0, "Zephyr Games")
+    manifest, signer = case.read_manifest(), scenario.signatories[scenario.member_ids[0]]
+    db.run(confirm_name, signer, round_id=scenario.round.id, shown="Zephyr Games")
+    with pytest.raises(StaleDataError, match="Zephyr Games confirmed its corrected name"):
+        case.countersign(0, manifest)
+    assert case.seal() == ["Company 1, Inc.", "Company 2, Inc.", "Zephyr Games"]
+
+
+@pytest.mark.integration
+def test_carried_signature_keeps_its_name_and_is_asked_to_confirm_the_new_one(busy):
+    rename_company(busy.scenario, 2, "Zephyr Games")
+    busy.seal()
+    round_id = busy.open_supplement()
+    assert [context["round_id"] for _, context in list_mail("signoffs/name_corrected")] == [round_id]
+    assert busy.seal() == ["Company 2, Inc.", "Tide Guild"]

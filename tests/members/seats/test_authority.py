@@ -19,6 +19,7 @@ from tests.members.conftest import (
     make_verified_claim,
     read_invitation_tokens,
 )
+from tests.support.scenarios.renames import run_jobs
 
 
 def load_seat(seat_id):
@@ -105,6 +106,10 @@ def test_renamed_signatory_loses_role_until_verified_again(database, inbox):
     staff = actor_for(make_person("s@alliance.example", "局"), Role.case_manager)
     verified = make_verified_claim(seat, manager, staff).seat
     assert (verified.roles, verified.verified_name) == ({Role.signatory, Role.viewer}, "Somebody Else")
+    rename(person, "Samuel Reed")
+    run_jobs(AT)
+    (claim,) = db.read(members.list_pending_claims, staff)
+    assert (claim.basis, len(claim.evidence)) == (verified.standing.basis, 1)
 
 
 def test_renamed_officer_loses_role_until_name_is_restored(database):
