@@ -168,11 +168,12 @@ def _get_association() -> members.AssociationView | None:
 
 
 def get_association_context() -> dict[str, Any]:
-    """Return the template context with the association's names, contact details and logo."""
+    """Return the template context with the association's names, contact details, assurance level and logo."""
     association = _get_association()
     return {
         "association_names": dict(association.names) if association else {},
         "association_contact": association.contact if association else "",
+        "association_is_strict": association is None or association.assurance is Assurance.strict,
         "association_logo": association.images.get("logo") if association else None,
     }
 

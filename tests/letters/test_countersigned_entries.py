@@ -305,7 +305,7 @@ def test_name_confirmed_after_the_officer_looked_is_shown_first_and_sorted(case)
     scenario.carry()
     rename_company(scenario, 0, "Zephyr Games")
     manifest, signer = case.read_manifest(), scenario.signatories[scenario.member_ids[0]]
-    db.run(confirm_name, signer, round_id=scenario.round.id, shown="Zephyr Games")
+    db.run(confirm_name, signer, round_id=scenario.round.id, shown=digest_of("Zephyr Games"))
     with pytest.raises(StaleDataError, match="Zephyr Games confirmed its corrected name"):
         case.countersign(0, manifest)
     assert case.seal() == ["Company 1, Inc.", "Company 2, Inc.", "Zephyr Games"]

@@ -1,10 +1,13 @@
 """Correcting a company's or a signer's name disturbs nobody else."""
 
+from datetime import timedelta
+
 import lxml.html
 import pytest
 
 from portal import db
 from portal.campaigns.models import Campaign
+from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, StaleDataError
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -12,23 +15,22 @@ from portal.signoffs.answers.company_names import confirm_name
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.roll import digest_roll
-from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import Signer, get_answer, request_signer, round_id
-from tests.support.scenarios.offline_answers import confirm, record_answer
+from tests.support.scenarios.offline_answers import confirm, record_answer, voting
 from tests.support.scenarios.renames import rename_company, rename_signer, run_jobs
 from tests.support.scenarios.voting_site import site
 
-__all__ = ["round_id", "site"]  # fixtures
+__all__ = ["round_id", "site", "voting"]  # fixtures
 
 OLD, NEW = "Company 0, Inc.", "Zephyr Games"
 REQUEST = "signoffs/name_corrected"
 
 
 @pytest.fixture
-def scenario(make_scenario):
+def scenario(database, make_scenario):
     return make_scenario(3)
 
 
@@ -44,7 +46,7 @@ def get_printed_name(scenario):
 
 def confirm_new_name(scenario, at=None):
     act = scenario.at(scenario.signatories[scenario.member_ids[0]], at)
-    db.run(confirm_name, act, round_id=scenario.round.id, shown=NEW)
+    db.run(confirm_name, act, round_id=scenario.round.id, shown=digest_of(NEW))
 
 
 def press_confirm(client, path):
@@ -107,11 +109,11 @@ def test_joint_issuers_new_name_is_in_the_printed_rule(scenario):
 
 
 @pytest.mark.parametrize(("is_recorded_first", "expected"), [(True, (OLD, 1)), (False, (NEW, 0))])
-def test_offline_answer_has_the_name_under_which_it_was_recorded(scenario, is_recorded_first, expected):
-    scenario.open()
-    answer = is_recorded_first and record_answer(scenario)
+def test_offline_answer_has_the_name_under_which_it_was_recorded(voting, is_recorded_first, expected):
+    scenario = voting
+    answer = is_recorded_first and record_answer(scenario, consents=CONSENTS)
     rename_company(scenario, 0, NEW)
-    confirm(scenario, answer or record_answer(scenario))
+    confirm(scenario, answer or record_answer(scenario, consents=CONSENTS))
     assert (get_printed_name(scenario), len(list_mail(REQUEST))) == expected
 
 
@@ -122,7 +124,7 @@ def test_form_loaded_before_the_correction_is_shown_again_with_the_new_name(site
     page = signer.confirm(code_page)
     assert get_answer(site, round_id) is None
     assert page.text.count("Check it again.") == 1
-    assert hidden_fields(page.text)["company_name"] == NEW
+    assert f"Sign for {NEW}" in page.text
     signer.send(page, f"/rounds/{round_id}/sign", title="Counsel")
     assert get_answer(site, round_id).act["member"]["names"] == {"en": NEW}
     assert (get_printed_name(site.scenario), list_mail(REQUEST)) == (NEW, [])
@@ -146,10 +148,10 @@ def test_link_confirms_with_its_code_and_reveals_nothing_without_it(site, round_
 
 
 def test_signed_in_user_confirms_after_approval(site):
-    view = site.scenario.open()
+    view = site.scenario.open(deadline=site.scenario.staff.at + timedelta(days=3))
     site.scenario.carry()
     rename_company(site.scenario, 0, NEW)
-    site.post(site.member(0), f"/rounds/{view.id}/name", 422, shown="Another name")
+    site.post(site.member(0), f"/rounds/{view.id}/name", 422, company_name="Another name")
     press_confirm(site.client(site.member(0)), f"/rounds/{view.id}/name")
     assert get_printed_name(site.scenario) == NEW
 

@@ -31,8 +31,13 @@ NAME_CHANGED_MESSAGE: Final = msg("The association has corrected your company’
 
 
 def format_name(view: RoundView, line: RollLine) -> str:
-    """Return every name that the round's letter prints for *line*. Forms post this back."""
+    """Return every name that the round's letter prints for *line*."""
     return " / ".join(name for name, _language in list_printed_names(line, sorted(view.subject)))
+
+
+def digest_name(view: RoundView, line: RollLine) -> str:
+    """Return the digest of `format_name`, which a form posts back to identify what it showed."""
+    return digest_of(format_name(view, line))
 
 
 def load_names(session: Session, round_id: str, line: RollLine) -> tuple[RollLine, RollLine]:
@@ -55,7 +60,7 @@ def find_name_to_confirm(session: Session, view: RoundView, member_id: str) -> R
 def confirm_name(session: Session, act: Actor, *, round_id: str, shown: str) -> None:
     """Have the letter print the company's current name. Its answer and receipt do not change. Idempotent.
 
-    *shown* is the displayed `format_name`. Raises `StaleDataError` if the name has changed since, and
+    *shown* is the displayed `digest_name`. Raises `StaleDataError` if the name has changed since, and
     `Conflict` if an officer has countersigned or the letter will not be issued.
     """
     binding = step_up_binding(round_id, shown)
@@ -64,9 +69,9 @@ def confirm_name(session: Session, act: Actor, *, round_id: str, shown: str) -> 
     signed, current = load_names(session, round_id, to_roll_line(lock_roll_entry(session, act, row)))
     authority = require_live_seat(session, act, Permission.signoff_place, binding=False, frame=row.frame)
     view = build_round_view(session, row)
-    if shown != format_name(view, current):
+    if shown != digest_name(view, current):
         raise StaleDataError(NAME_CHANGED_MESSAGE)
-    if shown != format_name(view, signed):
+    if shown != digest_name(view, signed):
         if not view.accepts_names:
             raise Conflict(msg("The names in this letter can no longer be changed."))
         store_signed_name(session, act, round_id, current, build_actor_evidence(act, authority))

@@ -121,7 +121,7 @@ def submit_signoff(
     *reason* to a decline. *entry* is the digest of the displayed `PrintedEntry`; without it, the letter
     prints no signer or logo for the member, unless that is a joint issuer. *latin_name* is the signer's name
     in Latin script; None keeps the one that the signer gave before. *printed_person* is printed instead of
-    the signer: see `parse_printed_person`. *company_name* is the displayed `format_name`; None means the
+    the signer: see `parse_printed_person`. *company_name* is the displayed `digest_name`; None means the
     current name, and "" leaves a corrected name to be confirmed separately.
 
     Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
@@ -428,7 +428,7 @@ def _accepts_name(new: NewSignoff, current: RollLine) -> bool:
 
     Raises `StaleDataError` if its form showed another. An offline answer then keeps the signed name.
     """
-    is_current = new.company_name in (None, company_names.format_name(new.round, current))
+    is_current = new.company_name in (None, company_names.digest_name(new.round, current))
     if new.company_name and not is_current and "recorded" not in new.evidence:
         raise StaleDataError(company_names.NAME_CHANGED_MESSAGE)
     return is_current

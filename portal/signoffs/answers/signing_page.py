@@ -21,7 +21,7 @@ from portal.members import service as members
 from portal.members.names import describe_list_position, is_sortable
 from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
-from portal.signoffs.answers.company_names import find_name_to_confirm, format_name
+from portal.signoffs.answers.company_names import digest_name, find_name_to_confirm, format_name
 from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry, wants_latin_name
 from portal.signoffs.answers.history import get_earlier_consents, get_last_latin_name, get_last_printed_person
 from portal.signoffs.answers.preparation import (
@@ -100,6 +100,10 @@ class SigningPage:
     def company_name(self) -> str:
         """The company's names as the letter would print them."""
         return format_name(self.round, self.line)
+
+    @property
+    def name_digest(self) -> str:
+        return digest_name(self.round, self.line)
 
     @property
     def is_title_optional(self) -> bool:

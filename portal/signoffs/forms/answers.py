@@ -290,9 +290,10 @@ class LiftReservationForm(DisplayBoundForm):
 
 
 class ConfirmNameForm(DisplayBoundForm):
-    """Confirmation of a corrected company name, which ``shown`` holds."""
+    """Confirmation of a corrected company name. ``shown`` is its digest."""
 
     permission = Permission.signoff_place
+    shown = HiddenField(name="company_name")  # As in `SignoffForm`, so that a link's code page passes it on.
 
 
 class ReservationAnswerForm(Form):

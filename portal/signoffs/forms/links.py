@@ -31,6 +31,7 @@ class LinkTask(StrEnum):
     logo = "logo"
     comment = "comment"
     delegate = "delegate"
+    company = "company"
     view = "view"
 
 

@@ -32,7 +32,7 @@ from portal.members.authority_rules import is_same_person_name
 from portal.members.seats.authority import EvidenceStore
 from portal.signoffs import tally
 from portal.signoffs.answers import preparation
-from portal.signoffs.answers.company_names import format_name
+from portal.signoffs.answers.company_names import digest_name
 from portal.signoffs.answers.entry import parse_printed_person
 from portal.signoffs.answers.service import (
     NewSignoff,
@@ -132,7 +132,7 @@ def record_offline_answer(
         content = preparation.serialize_answer(decision, parsed_consents, reason, parsed_reservation)
         content |= {"printed": printed} if printed else {}
         (line,) = apply_current_names(session, [get_roll_line(session, round_id, member_id)])
-        content["company_name"] = format_name(view, line)
+        content["company_name"] = digest_name(view, line)
     answer = OfflineAnswer(
         id=new_id(),
         round_id=round_id,

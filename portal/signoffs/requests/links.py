@@ -226,20 +226,9 @@ def mask_email(email: str) -> str:
 
 
 def get_stage_names(session: Session, stage: Stage, member_id: str) -> dict[str, str]:
-    """Return the member's names as they are on the stage's roll or, before a vote, in the registry."""
-    entry = db.get_row(session, RollEntry, stage.round.id, member_id) if stage.round else None
-    return dict(entry.names) if entry else _get_names(session, None, [member_id])[member_id]
-
-
-def _get_names(
-    session: Session, round_id: str | None, member_ids: Sequence[str]
-) -> dict[str, dict[str, str]]:
-    if round_id is None:
-        return {member.member_id: dict(member.names) for member in members.roll_members(session, member_ids)}
-    roll = sa.select(RollEntry.member_id, RollEntry.names).where(
-        RollEntry.round_id == round_id, RollEntry.member_id.in_(member_ids)
-    )
-    return {entry.member_id: dict(entry.names) for entry in session.execute(roll)}
+    """Return a member's current names, or a supporter's as they are on the stage's roll."""
+    entry = db.get_row(session, RollEntry, stage.round_id, member_id) if stage.for_supporter else None
+    return dict(entry.names if entry else members.member_names(session, [member_id])[member_id])
 
 
 def get_sender_name(session: Session, row: SignatureRequest) -> str:
@@ -272,7 +261,7 @@ def queue_request_emails(
     """Email each request with a new link. *signing_in* comes from `list_needing_sign_in`."""
     if not rows:
         return
-    member_names = _get_names(session, stage.round_id, [row.member_id for row in rows])
+    member_names = members.member_names(session, [row.member_id for row in rows])
     senders = identity.get_people(session, {row.sent_by for row in rows if row.sent_by})
     shared_context, messages = _describe_stage(session, stage, purpose), []
     for row, (link_id, path) in zip(rows, _create_links(session, act, rows), strict=True):
@@ -290,7 +279,7 @@ def queue_request_emails(
                     **shared_context,
                     "deadline": format_evidence_time(deadline) if deadline else "",
                     "reader": row.name,
-                    "member": member_names[row.member_id],
+                    "member": dict(member_names[row.member_id]),
                     "message": row.message,
                     "sender": senders[row.sent_by].name if row.sent_by else "",
                     "for_works": row.for_works,

@@ -29,7 +29,7 @@ MAILBOX_ENDPOINTS: Final = frozenset({"desk.home", "shell.switch", "identity.sig
 _RECORD_ENDPOINTS: Final[Mapping[str, str]] = {
     "signoffs": (
         "letter show sign withdraw lift object_to receipt receipt_json receipt_proof receipt_paper "
-        "proof_json image"
+        "proof_json image confirm_name"
     ),
     "letters": "show download signer_preview",
     "correspondence": "withdraw_name",
@@ -68,6 +68,7 @@ def _expand(endpoints: Mapping[str, str]) -> frozenset[str]:
 
 _SUPPORTER_ENDPOINTS: Final = _expand(_RECORD_ENDPOINTS) - {
     "signoffs.lift",
+    "signoffs.confirm_name",
     "letters.show",
     "letters.signer_preview",
 } | {"members.logo_image"}

@@ -2,6 +2,7 @@
 
 from portal.signoffs.views import (
     answers,
+    company_names,
     corrections,
     countersign,
     delegation,
@@ -25,6 +26,7 @@ from portal.signoffs.voiding import views as voiding
 __all__ = [
     "answers",
     "bp",
+    "company_names",
     "corrections",
     "countersign",
     "delegation",

@@ -299,8 +299,8 @@ def _refresh_digests(page: SigningPage, form: SignoffForm) -> tuple[FieldError, 
     new = {name: digest or "" for name, digest in page.digests.as_json().items()}
     if page.own is None or (form.earlier.data == UNSEEN and not form.submission.data):
         form.submission.data = new.pop("submission")  # A link does not show the list, so it has not changed.
-    form.company_name.data = form.company_name.data or page.company_name  # An older form has none.
-    new["company_name"] = page.company_name
+    form.company_name.data = form.company_name.data or page.name_digest  # An older form has none.
+    new["company_name"] = page.name_digest
     messages = {**STALE_CONTENT_MESSAGES, "company_name": NAME_CHANGED_MESSAGE}
     return refresh_digest_fields(form, new, messages) + refresh_entry_field(form, page.entry)
 

@@ -44,6 +44,10 @@ def confirm_name(round_id: str) -> ResponseReturnValue:
     signed, current = (company_names.format_name(ballot.round, line) for line in lines)
     if signed == current:
         return redirect(url_for("signoffs.sign", round_id=round_id), 303)
-    refresh_shown_field(form, current, company_names.NAME_CHANGED_MESSAGE)
-    page = render_template("signoffs/confirm_name.html", round=ballot.round, signed=signed, form=form)
+    refresh_shown_field(
+        form, company_names.digest_name(ballot.round, lines[1]), company_names.NAME_CHANGED_MESSAGE
+    )
+    page = render_template(
+        "signoffs/confirm_name.html", round=ballot.round, signed=signed, current=current, form=form
+    )
     return page, form.status_code
