@@ -94,7 +94,8 @@ FEATURES = (
 """The modules that provide a blueprint as ``bp``."""
 
 NAVIGATION = [
-    NavigationItem(_l("Letters"), "desk.home", Permission.desk_open),
+    NavigationItem(_l("Letters"), "desk.home", Permission.desk_open, staff=True),
+    NavigationItem(_l("Your letters"), "desk.home", Permission.desk_open, staff=False),
     NavigationItem(_l("Members"), "members.index", Permission.member_read, staff=True),
     NavigationItem(_l("Settings"), "members.settings", Permission.member_read, staff=True),
 ]

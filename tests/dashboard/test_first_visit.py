@@ -17,8 +17,8 @@ def set_participation_state(scenario: WorksScenario, member_id: str, state: str)
 
 
 def open_home(client):
-    """Return the response and text of the home page, which redirects to the only campaign's steps."""
-    response = client.get("/", follow_redirects=True)
+    """Return the response and text of the page that the only row of Your letters opens."""
+    response = client.get(re.search(r'class="letters-title" href="(.*?)"', client.get("/").text)[1])
     assert response.status_code == 200, response.text
     return response, text_of(page(response.text))
 

@@ -18,11 +18,13 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.correspondence.views.base import get_association_date
 from portal.dashboard import charts, exports, getting_started, ical, letter_list, progress, stats, todo
+from portal.dashboard.member_letters import list_member_letters
 from portal.dashboard.progress import MemberChecklist
 from portal.dashboard.views.base import bp
 from portal.letters import service as letters
 from portal.letters.views.letters import VerifyForm
 from portal.members import service as members
+from portal.signoffs.requests import mailbox
 from portal.web.access import public, route
 from portal.web.components.tables import get_page_bounds
 from portal.web.context import current_actor, get_signed_in_user
@@ -48,28 +50,26 @@ def home() -> ResponseReturnValue:
             form=VerifyForm(),
             needs_setup=not public_letters and db.read(members.needs_setup, act),
         )
-    if get_signed_in_user().seat_id is None:
+    user = get_signed_in_user()
+    if user.seat_id is None and not user.is_mailbox_session:
         return redirect(url_for("members.seats"), 303)
-    if get_signed_in_user().needs_second_factor:
+    if user.needs_second_factor:
         return redirect(url_for("identity.second_factor", next=url_for("desk.home")), 303)
-    if not act.roles:  # The only role is one that needs signing authority.
-        return render_template("desk/member.html", steps=(), invitations=(), lacks_authority=True)
-    if act.is_staff:
-        return _render_letters(act)
-    visible_campaigns = db.read(campaigns.list_campaigns, act)
-    invitations = db.read(members.list_invitations_needing_action, act)
-    if len(visible_campaigns) == 1 and not invitations:
-        return redirect(url_for("desk.campaign", campaign_id=visible_campaigns[0].id), 303)
-    checklists = [
-        db.read(progress.get_member_checklist, act, view.id, with_text=False) for view in visible_campaigns
-    ]
+    return _render_letters(act) if act.is_staff else _render_member_letters(act)
+
+
+def _render_member_letters(act: Actor) -> str:
+    user = get_signed_in_user()
+    roles = db.read(mailbox.list_roles, act, token=user.token)
+    rows = db.read(list_member_letters, act, [mailbox.act_as(act, role) for role in roles])
     return render_template(
         "desk/member.html",
-        lacks_authority=False,
-        steps=checklists,
-        tasks=_build_checklist,
-        now=act.at,
-        invitations=invitations,
+        waiting=[row for row in rows if row.task],
+        issued=[row for row in rows if row.download],
+        others=[row for row in rows if not (row.task or row.download)],
+        has_several_companies=any(row.company != rows[0].company for row in rows),
+        lacks_authority=user.seat_id is not None and not act.roles,
+        invitations=db.read(members.list_invitations_needing_action, act) if act.roles else (),
     )
 
 

@@ -1,0 +1,187 @@
+"""The rows of Your letters: what awaits a member company, and the letters that it can download."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.core.assurance import Assurance
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission
+from portal.correspondence.escalation.mandates import list_awaited_members
+from portal.drafting import service as drafting
+from portal.letters.signer_summary import SignerSummary, find_letter_withdrawal, find_signer_summary
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from portal.signoffs.answers.company_names import find_name_to_confirm
+from portal.signoffs.requests.case import get_case_stages
+from portal.signoffs.requests.stage import Stage, find_circulation, get_stage
+from portal.signoffs.rounds.frame import get_campaign_assurance
+from portal.works import service as works
+
+
+@dataclass(frozen=True)
+class _Link:
+    endpoint: str
+    arguments: Mapping[str, str]
+
+
+@dataclass(frozen=True)
+class _Task:
+    label: LazyMessage
+    link: _Link
+    deadline: datetime | None = None
+
+
+@dataclass(frozen=True)
+class _Row:
+    """A letter as one company sees it. ``issued`` is set if the company can download it."""
+
+    subject: Mapping[str, str]
+    company: Mapping[str, str]
+    started_at: datetime
+    page: _Link
+    status: LazyMessage | None = None
+    task: _Task | None = None
+    issued: SignerSummary | None = None
+    download: _Link | None = None
+
+
+def list_member_letters(session: Session, act: Actor, signers: Iterable[Actor]) -> list[_Row]:
+    """Return the letters of the actor's seat and of the *signers* that it can act as, newest first.
+
+    Where both reach a company's letter, the seat is used if it can sign.
+    """
+    by_request = [(signer, signer.grant.campaign_id) for signer in signers if signer.grant]
+    by_seat = [(act, view.id) for view in campaigns.list_campaigns(session, act)] if act.roles else []
+    cases = by_seat + by_request if act.may(Permission.signoff_place) else by_request + by_seat
+    rows: dict[tuple[str | None, str], _Row] = {}
+    for reader, campaign_id in cases:
+        stages = _list_stages(session, reader, campaign_id)
+        for stage in stages:
+            if (key := (reader.member_id, stage.letter_id)) not in rows:
+                rows[key] = _build_row(session, reader, stage, is_newest=stage is stages[0])
+        if not stages and reader.grant is None:
+            rows[reader.member_id, campaign_id] = _build_case_row(session, reader, campaign_id)
+    return sorted(rows.values(), key=lambda row: row.started_at, reverse=True)
+
+
+def _list_stages(session: Session, act: Actor, campaign_id: str) -> list[Stage]:
+    """Return the stages of the case's letters that the actor can open, newest first."""
+    member_id = act.member_id or ""
+    stages = dict(get_case_stages(session, campaign_id, member_id))
+    if act.grant is None:
+        for letter in drafting.list_letters(session, act, campaign_id=campaign_id):
+            if letter.id not in stages and not letter.supplements:
+                stages[letter.id] = get_stage(session, letter.id, member_id)
+    return [
+        stage
+        for _, stage in sorted(stages.items(), reverse=True)
+        if (stage.round or stage.takes_comments)
+        and (act.grant is None or stage.assurance is Assurance.standard)
+    ]
+
+
+def _build_case_row(session: Session, act: Actor, campaign_id: str) -> _Row:
+    """Return the row for a case in which the company has not been shown a letter."""
+    campaign = campaigns.load_campaign(session, campaign_id)
+    state = campaigns.get_participant(session, campaign_id, act.member_id or "").state
+    page = _build_link(act, "desk.campaign", campaign_id=campaign_id)
+    task = _Task(msg("Respond to invitation"), page) if state == "invited" else None
+    if state == "joined" and campaign.collects_works:
+        task = _find_works_task(session, act, campaign_id, needs_list=True)
+    return _Row(campaign.title, _get_company(session, act), campaign.created_at, page, task=task)
+
+
+def _build_row(session: Session, act: Actor, stage: Stage, *, is_newest: bool) -> _Row:
+    page, company = _build_link(act, "signoffs.letter", letter_id=stage.letter_id), _get_company(session, act)
+    if (view := stage.round) is None:
+        created_at = drafting.load_letter(session, stage.letter_id).created_at
+        circulation = find_circulation(session, stage.letter_id, since=created_at)
+        task = _Task(msg("Read draft"), page, circulation.due if circulation else None)
+        return _Row(stage.subject, company, created_at, page, msg("Out for comments"), task)
+    if act.grant:
+        act = replace(act, grant=replace(act.grant, round_id=view.id, letter_id=view.letter_id))
+    row = _Row(stage.subject, company, view.opened_at, page)
+    if view.frozen_at and find_letter_withdrawal(session, view.letter_id, with_reason=False):
+        return replace(row, status=msg("The letter has been withdrawn"))
+    if view.frozen_at and (issued := find_signer_summary(session, act, round_=view, for_member=True)):
+        mandate = _find_mandate_task(session, act, stage.campaign_id) if is_newest else None
+        return _describe_issued(act, replace(row, task=mandate), view, issued)
+    ballot = signoffs.get_ballot(session, act, round_id=view.id)
+    return replace(
+        row, status=_describe_ballot(ballot, act.at), task=_find_signing_task(session, act, stage, ballot)
+    )
+
+
+def _describe_issued(act: Actor, row: _Row, view: signoffs.RoundView, issued: SignerSummary) -> _Row:
+    if issued.edition is None:
+        return replace(row, status=msg("Issued without your company’s signature."))
+    if original := view.frame.get("supplements"):
+        row = replace(row, status=msg("Supplement to %(reference)s", reference=original["reference"]))
+    # The public edition is safe to pass on. The letter's page offers the other one, with its warning.
+    link = _build_link(act, "letters.download", issue_id=issued.issue_id, edition="public", kind="letter.pdf")
+    return replace(row, issued=issued, download=link)
+
+
+def _describe_ballot(ballot: signoffs.MemberBallot, at: datetime) -> LazyMessage | None:
+    view = ballot.round
+    if view.was_returned:
+        return msg("The letter is being revised. We will contact you when it is ready to sign.")
+    if ballot.has_unsigned_list:
+        return msg("Your works list has changed since your company signed. Review the list and sign again.")
+    if ballot.stands and ballot.answered and view.leads_to_letter:
+        if ballot.stands.approves:
+            return msg("Signed. We will email you when the letter is issued.")
+        return msg("Your company has answered.")
+    if view.is_paused:
+        return msg("The deadline has passed. Answers will be accepted again if it is extended.")
+    return None if view.accepts_answers(at) else msg("Signing has closed.")
+
+
+def _find_signing_task(
+    session: Session, act: Actor, stage: Stage, ballot: signoffs.MemberBallot
+) -> _Task | None:
+    view, may_sign = ballot.round, act.may(Permission.signoff_place)
+    if stage.is_open(act.at) and (ballot.has_unsigned_list or not ballot.answered):
+        label = msg("Review and sign") if may_sign else msg("View letter")
+        return _Task(label, _build_link(act, "signoffs.sign", round_id=view.id), view.deadline)
+    if may_sign and find_name_to_confirm(session, view, ballot.line.member_id):
+        return _Task(msg("Confirm name"), _build_link(act, "signoffs.confirm_name", round_id=view.id))
+    if stage.is_open(act.at) and stage.collects_works and ballot.stands and ballot.stands.approves:
+        return _find_works_task(session, act, stage.campaign_id, needs_list=False)
+    return None
+
+
+def _find_works_task(session: Session, act: Actor, campaign_id: str, *, needs_list: bool) -> _Task | None:
+    member_id = act.member_id or ""
+    submission = works.get_latest_submission(session, campaign_id, member_id)
+    if submission.state == "returned" if submission else needs_list:
+        return _Task(msg("Open works list"), _build_link(act, "works.show", campaign_id=campaign_id))
+    if submission and works.count_open_claims(session, campaign_id, member_id):
+        return _Task(msg("View ownership claims"), _build_link(act, "works.claims", campaign_id=campaign_id))
+    return None
+
+
+def _find_mandate_task(session: Session, act: Actor, campaign_id: str) -> _Task | None:
+    can_give = act.may(Permission.signoff_place) and (
+        act.grant is None or get_campaign_assurance(session, campaign_id) is Assurance.standard
+    )
+    if can_give and any(list_awaited_members(session, campaign_id, [act.member_id]).values()):
+        link = _build_link(act, "correspondence.mandate", campaign_id=campaign_id)
+        return _Task(msg("Mandate to negotiate"), link)
+    return None
+
+
+def _get_company(session: Session, act: Actor) -> Mapping[str, str]:
+    return members.load_member(session, act.member_id or "").names
+
+
+def _build_link(act: Actor, endpoint: str, **arguments: str) -> _Link:
+    """Return a link that also selects the actor's request, since one person may sign for two companies."""
+    return _Link(endpoint, {**arguments, "signer": act.grant.request_id} if act.grant else arguments)
