@@ -116,7 +116,7 @@ def approve_letter(member: Person) -> None:
 
 def capture_issue(staff: Person, officer: Person, folder: Path) -> Path:
     """Capture the countersigning page and the issued letter. Return the path of the letter's PDF."""
-    officer.clicks("Review and countersign")
+    officer.page.goto(staff.page.url)
     capture_both_languages(officer, "countersign")
     officer.page.get_by_label("Your password", exact=True).first.fill(officer.password)
     officer.clicks("Countersign and issue")

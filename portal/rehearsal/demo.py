@@ -1,6 +1,6 @@
 """Demo data: a fictional association whose campaign is halfway through (example/association.toml).
 
-The letter that is signed by email and the published one are in `demo_letter`.
+Its other letters are in `demo_letter`.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
+from portal.members.invitations.contacts import invite_contacts
 from portal.rehearsal import demo_letter, scenario
 from portal.rehearsal.inputs import build_works_csv, load_example_association, load_example_screenshots
 from portal.signoffs import service as signoffs
@@ -78,6 +79,8 @@ def ensure_demo_data(at: datetime, house: Installation, *, language: str = SOURC
         create_demo_data(at, house)
         demo_letter.send_demo_letter(at)
         demo_letter.publish_demo_letter(at, house)
+        demo_letter.approve_demo_letter(at)
+        _add_newcomers(at)
     lines = _describe_sign_in(house.settings)
     if house.settings.is_local_without_proxy and (
         path := db.read(demo_letter.find_demo_link, system_actor(at))
@@ -228,7 +231,9 @@ def _create_association(
     scenario.set_up_association(system, installation, example["association"])
     seats = {}
     for row in example["people"]:
-        seats[row["key"]] = seat = _create_user(system, None, row, [Role(role) for role in row["roles"]])
+        # The secretary is an officer too, so that a visitor can issue a letter without switching users.
+        roles = sorted({Role.officer, *map(Role, row["roles"])})
+        seats[row["key"]] = seat = _create_user(system, None, row, roles)
         scenario.add_signature(scenario.actor_for_seat(seat, system.at), installation, row)
     return seats
 
@@ -242,7 +247,7 @@ def _create_user(
         identity.create_person,
         act,
         email=row["email"],
-        name=row["name"],
+        name=_format_name(row),
         language=language,
         password=scenario.PASSWORD,
     )
@@ -258,21 +263,32 @@ def _create_user(
     )
 
 
+def _format_name(person: Mapping[str, str]) -> str:
+    """Return a name for readers of both languages, such as "森 あおい (Aoi Mori)"."""
+    return f"{person['name']} ({person['latin_name']})" if "latin_name" in person else person["name"]
+
+
+def _create_member(staff: Actor, entry: Mapping[str, Any]) -> members.MemberView:
+    row = members.MemberRow(
+        names=entry["names"],
+        reading=entry["reading"],
+        category=entry["category"],
+        country=entry["country"],
+        kind=entry.get("kind", "company"),
+        slug=entry["slug"],
+        contact_email=entry["person"]["email"],
+        contact_name=_format_name(entry["person"]),
+        contact_title=entry["person"]["title"].get("en", ""),
+    )
+    return db.run(members.create_member, staff, row=row, require_reading=False)
+
+
 def _create_members(
     staff: Actor, example: Mapping[str, Any]
 ) -> tuple[list[dict[str, Any]], dict[str, members.SeatView]]:
     rows, seats = [], {}
     for entry in example["member"]:
-        row = members.MemberRow(
-            names=entry["names"],
-            reading=entry["reading"],
-            category=entry["category"],
-            country=entry["country"],
-            kind=entry.get("kind", "company"),
-            slug=entry["slug"],
-            contact_email=entry["person"]["email"],
-        )
-        member = db.run(members.create_member, staff, row=row, require_reading=False)
+        member = _create_member(staff, entry)
         rows.append({**entry, "id": member.id})
         if entry["person"]["name"]:
             seats[entry["slug"]] = _create_user(staff, member.id, entry["person"], _ROLES)
@@ -292,6 +308,16 @@ def _invite_remaining_members(staff: Actor, rows: list[dict[str, Any]]) -> None:
                 member_id=row["id"],
                 authority="登記事項証明書 / registry extract",
             )
+
+
+def _add_newcomers(at: datetime) -> None:
+    """Add members whose contacts have yet to join, so that Members shows invitations in several states."""
+    seat = db.read(demo_letter.find_seat, system_actor(at), None, Role.case_manager)
+    for entry in load_example_association()["newcomer"]:
+        staff = scenario.actor_for_seat(seat, at - timedelta(days=entry.get("invited_days_ago", 0)))
+        member = _create_member(staff, entry)
+        if "invited_days_ago" in entry:
+            db.run(invite_contacts, staff, member_ids=[member.id])
 
 
 def _join_campaign(

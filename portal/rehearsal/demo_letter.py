@@ -1,7 +1,7 @@
 """The demo's letters at Standard assurance.
 
-One has no works lists and is out for signature. The other has logos and works lists, is published, and has a
-sign-on link with fictional requests for staff to review. Its recipient has answered all but one demand.
+One is out for signature, and one is ready to countersign. The third has logos and works lists, is published,
+and has a sign-on link with requests for staff to review. Its recipient has answered all but one demand.
 """
 
 from __future__ import annotations
@@ -49,16 +49,33 @@ def send_demo_letter(at: datetime) -> str:
     """Switch the demo to Standard assurance, send the letter shortly before *at*; return the round ID."""
     system = system_actor(at - timedelta(hours=3))
     db.run(members.update_association_settings, system, choices={"assurance": Assurance.standard}, shown="")
+    pending = {_SIGNER_SLUG: (_SIGNER_NAME, SIGNER_EMAIL)}
+    return _collect_signatures(at, "joint-letter.md", "Paper Kite Store, Inc.", pending)
+
+
+def approve_demo_letter(at: datetime) -> None:
+    """Add a letter that everyone signed shortly before *at*, and that needs only a countersignature."""
+    _collect_signatures(at, "approved-letter.md", "Lantern Library Ltd", {})
+
+
+def _collect_signatures(
+    at: datetime, file_name: str, recipient: str, pending: Mapping[str, tuple[str, str]]
+) -> str:
+    """Send a letter, sign it for `_SIGNED_SLUGS` and return the round ID.
+
+    *pending* has the name and email address of each further signer, by the company's slug.
+    """
+    system = system_actor(at - timedelta(hours=3))
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), system.at)
     companies = {member.slug: member for member in db.read(members.list_members, staff)}
     seats = {slug: db.read(find_seat, staff, companies[slug].id, Role.signatory) for slug in _SIGNED_SLUGS}
     people = {slug: (seat.person_name, seat.email) for slug, seat in seats.items()}
-    people[_SIGNER_SLUG] = (_SIGNER_NAME, SIGNER_EMAIL)
+    people.update(pending)
     letter = db.run(
         sending.create_letter,
         staff,
-        addressee={"names": {"en": "Paper Kite Store, Inc."}},
-        imported=import_text((EXAMPLE / "joint-letter.md").read_text("utf-8"), "en", markdown=True),
+        addressee={"names": {"en": recipient}},
+        imported=import_text((EXAMPLE / file_name).read_text("utf-8"), "en", markdown=True),
     )
     round_ = db.run(
         sending.send_for_signature,
@@ -122,7 +139,8 @@ def publish_demo_letter(at: datetime, house: Installation) -> None:
     for row in load_example_association()["member"]:
         if seat := seats.get(row["slug"]):
             _sign_letter(scenario.actor_for_seat(seat, at - timedelta(hours=1)), staff, round_, row, house)
-    officer = scenario.actor_for_seat(db.read(find_seat, system, None, Role.officer), at)
+    officers = db.fetch(members.list_active_seats, None, Role.officer)
+    officer = scenario.actor_for_seat(next(seat for seat in officers if seat.roles == {Role.officer}), at)
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), at)
     db.run(signoffs.close_round, staff, round_id=round_.id)
     digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}

@@ -55,6 +55,12 @@ def find_demo_secretary() -> demo.DemoUser | None:
     return next((user for user in list_demo_users() if user.email == demo.STAFF_EMAIL), None)
 
 
+@bp.app_template_global("find_demo_member")
+def _find_demo_member() -> demo.DemoUser | None:
+    """Return the signer who starts with one letter to sign and one to download."""
+    return next((user for user in list_demo_users() if user.email == demo.FEATURED_EMAILS[1]), None)
+
+
 @bp.app_template_global()
 def find_demo_sample() -> PublicLetter | None:
     """Return the demo's first published letter. Outside the demo there is no sample."""

@@ -62,9 +62,9 @@ def _signatories() -> Iterator[Actor]:
 
 
 def _staff(role: Role) -> Actor:
-    """Return an actor for the first staff user with *role*."""
+    """Return an actor for the staff user with *role* who has the fewest other roles."""
     seats = db.read(lambda session, _act: members.list_active_seats(session, None, role), _system())
-    return scenario.actor_for_seat(seats[0], datetime.now(UTC))
+    return scenario.actor_for_seat(min(seats, key=lambda seat: len(seat.roles)), datetime.now(UTC))
 
 
 def _system() -> Actor:

@@ -50,15 +50,15 @@ def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
 ):
     lines = demo.ensure_demo_data(datetime.now(UTC), installation)
     before = count_rows(database)
-    assert before["member"] == len(EXAMPLE_MEMBERS)
+    assert before["member"] == len(EXAMPLE_MEMBERS) + 3
     assert before["signoff"] > 0
     assert demo.ensure_demo_data(datetime.now(UTC), installation) == lines
     assert count_rows(database) == before
 
     staff = make_actor(Role.case_manager)
     all_campaigns = db.read(campaigns.list_campaigns, staff)
-    assert sorted(campaign.collects_works for campaign in all_campaigns) == [False, True, True]
-    letter = next(campaign for campaign in all_campaigns if not campaign.collects_works)
+    assert sorted(campaign.collects_works for campaign in all_campaigns) == [False, False, True, True]
+    letter = next(campaign for campaign in all_campaigns if "store fees" in campaign.title["en"])
     (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=letter.id)
     assert get_assurance(round_.frame) == "standard"
     assert db.read(lambda session, act: signoffs.get_tally(session, round_.id, act.at), staff).unanswered == 1

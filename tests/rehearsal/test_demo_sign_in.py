@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import html5lib
+import lxml.html
 import pytest
 import sqlalchemy as sa
 from flask import Flask
@@ -20,6 +21,7 @@ from portal.core.errors import NotFound
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.members.invitations.overview import get_join_statuses
 from portal.rehearsal import demo, demo_letter, scenario
 from portal.signoffs import service as signoffs
 from tests.application import html_checks
@@ -27,6 +29,7 @@ from tests.application.rows import insert
 from tests.application.small_app import small_app, submit
 from tests.conftest import make_actor
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
+from tests.upgrade.client import Browser
 
 USERS = [
     demo.STAFF_EMAIL,
@@ -318,6 +321,37 @@ def test_demo_front_page_links_to_staff_sign_in_signer_email_and_verification(ap
 
     client.post("/sign-in/demo", data=read_form(front_page, "user"))
     assert load_session(client).email == demo.STAFF_EMAIL
+
+
+def find_link(visitor: Browser, label: str) -> str:
+    """Return the target of the page's only link whose text starts with *label*."""
+    page = lxml.html.fromstring(visitor.response.text)
+    (path,) = page.xpath("//main//a[starts-with(normalize-space(), $label)]/@href", label=label)
+    return path
+
+
+@pytest.mark.integration
+def test_demo_shows_invitations_approval_and_a_letter_issued_within_five_pages(app):
+    demo.ensure_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
+    worker = app.extensions["rensho-worker"]()
+    worker.drain()
+    statuses = db.read(get_join_statuses, act_as(demo.STAFF_EMAIL)).values()
+    assert {status.main.state for status in statuses} == {"not_invited", "invited", "expired", "joined"}
+
+    member = Browser(app).open_page("/").press_button("Sign in as a member")
+    assert "Shota Kawahara" in member.text
+    to_sign, to_download = find_link(member, "Review and sign"), find_link(member, "Download")
+    assert "Approve and sign" in member.open_page(to_sign).text
+    assert member.download_file(to_download).startswith(b"%PDF")
+
+    visitor = Browser(app).open_page("/")
+    visitor.press_button("Sign in as the secretary")
+    assert "Sakura Kumono" in visitor.text
+    visitor.open_page(find_link(visitor, "Review and countersign"))
+    visitor.press_button("Countersign and issue")
+    worker.drain()
+    visitor.open_page(visitor.response.request.path)  # The fifth page. A browser refreshes it automatically.
+    assert visitor.download_file(find_link(visitor, "Download public edition")).startswith(b"%PDF")
 
 
 def test_sign_in_page_offers_single_sign_on_only_if_a_provider_is_enabled(app):
