@@ -9,12 +9,21 @@ from portal.core import normalization
 from portal.core.i18n.categories import get_category_label
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.members.dto import MemberView
+from portal.members.invitations.overview import JoinState
 from portal.members.names import OrderRule, sort_members
 from portal.web.components.tables import TableColumn, TableFilter, TableQuery, TableSpec, sort_rows
 
 SIGNATORY_LABELS: Final[Mapping[str, LazyMessage]] = {
     "yes": msg("Has a signer"),
     "no": msg("No signer yet"),
+}
+JOIN_STATE_LABELS: Final[Mapping[str, LazyMessage]] = {
+    JoinState.not_invited: msg("Not invited"),
+    JoinState.invited: msg("Invited to join"),
+    JoinState.failed: msg("Email failed"),
+    JoinState.expired: msg("Expired"),
+    JoinState.declined: msg("Invitation declined"),
+    JoinState.joined: msg("Joined"),
 }
 
 
@@ -25,6 +34,9 @@ def build_member_table_spec(
     return TableSpec(
         columns=(
             TableColumn("name", msg("Member")),
+            TableColumn("contact", msg("Contact person"), sorts=False),
+            TableColumn("invitation", msg("Invitation"), sorts=False),
+            TableColumn("actions", msg("Actions"), sorts=False),
             TableColumn("signatory", msg("Signer"), sorts=False),
             TableColumn("category", msg("Category")),
             TableColumn("country", msg("Country")),
@@ -33,6 +45,7 @@ def build_member_table_spec(
         ),
         sort="name",
         choices=(
+            TableFilter("invitation", msg("Invitation"), tuple(JOIN_STATE_LABELS.items())),
             TableFilter(
                 "category",
                 msg("Category"),

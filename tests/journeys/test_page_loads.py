@@ -207,14 +207,7 @@ def import_members_and_invite_users(sakura: Person, rows: list[dict[str, str]], 
     sakura.clicks("Preview import")
     sakura.clicks("Add members")
     sakura.sees("36 members")
-    sakura.clicks("Invite users in bulk")
-    sakura.page.locator("#lines").fill(
-        "\n".join(
-            f"{row['slug']}, {row['contact_email']}, {row['name_ja']} 法務担当, General Counsel"
-            for row in rows
-        )
-    )
-    sakura.clicks("Preview invitations")
+    sakura.clicks("Invite all")
     sakura.enters_password()
     sakura.clicks("Send invitations")
     sakura.sees("36 invitations sent.")

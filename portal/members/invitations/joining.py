@@ -54,11 +54,11 @@ def join_as_contact(
     name: str,
     title: str,
     company_names: Mapping[str, str] | None = None,
-) -> None:
+) -> dict[str, str]:
     """Accept an invitation without roles, once, and store the contact's name and job title.
 
-    *company_names* is keyed like `get_printed_names`. Any that differ are proposed to staff. Raises
-    `ValidationError`, or `Conflict` if the invitation is closed or offers a role.
+    *company_names* is keyed like `get_printed_names`. Any that differ are proposed to staff, and returned.
+    Raises `ValidationError`, or `Conflict` if the invitation is closed or offers a role.
     """
     invitation = lock_open_invitation_by_token(session, act, token)
     if invitation.roles or invitation.member_id is None:
@@ -81,6 +81,7 @@ def join_as_contact(
         member.proposed_names = proposed
         _notify_staff(session, act, member, invitation.id)
     log.append(session, act, "members:invitation:joined", invitation.id, {"member": member.id})
+    return proposed
 
 
 def _validate_details(member: MemberView, name: str, title: str, proposed: Mapping[str, str]) -> None:

@@ -237,12 +237,12 @@ def edit_member(
     if (member.names, member.legal_name) != (row.names, row.legal_name):
         enqueue_rename_job(session, act, member_id)
         member.former_names = sorted(before.union(member.former_names or ()) - after - {""})
-    is_new_address = address_key(row.contact_email) != address_key(member.contact_email)
-    if is_new_address or row.contact_name not in {None, member.contact_name}:
-        member.contact_changed_at = act.at
         member.proposed_names = {
             field: name for field, name in (member.proposed_names or {}).items() if name not in after
         }
+    is_new_address = address_key(row.contact_email) != address_key(member.contact_email)
+    if is_new_address or row.contact_name not in {None, member.contact_name}:
+        member.contact_changed_at = act.at
     for name, value in _to_column_values(row).items():
         setattr(member, name, value)
     if is_new_address:
@@ -389,9 +389,14 @@ def list_member_countries(session: Session, act: Actor) -> tuple[str, ...]:
     return tuple(sorted({row.country for row in _select_categories_and_countries(session)} - {""}))
 
 
+def uses_member_weights(session: Session) -> bool:
+    """Return True if any member has a voting weight other than 1. The caller must check permissions."""
+    return any(row.weight != 1 for row in _select_categories_and_countries(session))
+
+
 @db.prepared_query
 def _select_categories_and_countries() -> sa.Executable:
-    return sa.select(Member.category, Member.country).where(~Member.is_supporter).distinct()
+    return sa.select(Member.category, Member.country, Member.weight).where(~Member.is_supporter).distinct()
 
 
 # --- Lookups for other packages ---

@@ -16,13 +16,15 @@ from portal.identity.people.passwords import MIN_PASSWORD_LENGTH
 from portal.identity.views import login
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
 from portal.members import service as members
+from portal.members.forms.joining import NAME_FIELDS, JoinForm
 from portal.members.forms.registry import AcceptInvitationForm, DeclineInvitationForm, ReferralForm
+from portal.members.invitations.joining import get_printed_names, join_as_contact
 from portal.members.views.base import bp, switch_seat
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.forms import Form
 from portal.web.parameters import validate_local_path
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, flash_message
 
 
 @public(bp, "/invitation/<token>", methods=["GET", "POST"])
@@ -31,10 +33,12 @@ def invitation(token: str) -> ResponseReturnValue:
     act = current_actor()
     offer = resolve_link_token(act, members.read_invitation, token)
     answer = request.form.get("answer")
-    accept = AcceptInvitationForm(formdata=request.form if answer == "accept" else None, name=offer.name)
+    accept = _build_accept_form(offer, is_submitted=answer == "accept")
     referral = ReferralForm(formdata=request.form if answer == "redirect" else None)
     decline = DeclineInvitationForm(formdata=request.form if answer == "decline" else None)
     submitted: Form = {"redirect": referral, "decline": decline}.get(answer or "", accept)
+    if request.method == "POST" and offer.state == "accepted" and not offer.roles:  # A double click on Join.
+        return redirect(url_for("members.invitation", token=token), 303)
     if request.method == "POST":
         with submitted.catch_errors(ValidationError, Conflict):
             if response := _handle_answer(act, token, submitted):
@@ -58,6 +62,19 @@ def invitation(token: str) -> ResponseReturnValue:
     return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
 
 
+def _build_accept_form(offer: members.InvitationView, *, is_submitted: bool) -> Form:
+    formdata = request.form if is_submitted else None
+    if offer.roles or offer.member_id is None:
+        return AcceptInvitationForm(formdata=formdata, name=offer.name)
+    member = db.fetch(members.load_member, offer.member_id)
+    return JoinForm(
+        formdata=formdata,
+        contact_name=member.contact_name,
+        contact_title=member.contact_title,
+        data=get_printed_names(member),
+    )
+
+
 def _list_providers(offer: members.InvitationView) -> list[identity.ProviderView]:
     """Return the member's identity providers that cover the invited email domain."""
     providers = db.read(identity.find_providers_for_domain, current_actor(), address=offer.email)
@@ -71,7 +88,12 @@ def _handle_answer(act: Actor, token: str, form: Form) -> ResponseReturnValue | 
         return _accept(act, token, form) if accepts else None
     if not form.validate():
         return None
-    if isinstance(form, ReferralForm):
+    if isinstance(form, JoinForm):
+        names = {field: form[field].data or "" for field in NAME_FIELDS}
+        name, title = form.contact_name.data or "", form.contact_title.data or ""
+        if db.run(join_as_contact, act, token=token, name=name, title=title, company_names=names):
+            flash_message(msg("The association will review your correction to the company’s name."))
+    elif isinstance(form, ReferralForm):
         db.run(
             members.redirect_invitation,
             act,

@@ -2,27 +2,31 @@
 
 from __future__ import annotations
 
-from flask import Blueprint
+from typing import Any
+
+from flask import Blueprint, redirect, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.i18n.messages import LazyMessage
 from portal.members import service as members
 from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
-from portal.web.responses import flash_and_redirect
+from portal.web.parameters import validate_local_path
+from portal.web.responses import flash_message
 
 bp = Blueprint("members", __name__)
 
 
-def get_seats_endpoint(member_id: str | None) -> tuple[str, dict[str, str]]:
+def get_seats_endpoint(member_id: str | None) -> tuple[str, dict[str, Any]]:
     """Return the endpoint and URL values of the page that lists a member's or the association's seats."""
     return ("members.show", {"member_id": member_id}) if member_id else ("members.association", {})
 
 
 def redirect_to_seats(message: LazyMessage, member_id: str | None) -> ResponseReturnValue:
-    """Flash *message* and redirect to the page that lists a member's or the association's seats."""
+    """Flash *message* and redirect to the form's ``next``, or else to the page that lists the seats."""
     endpoint, values = get_seats_endpoint(member_id)
-    return flash_and_redirect(message, endpoint, **values)
+    flash_message(message)
+    return redirect(validate_local_path(request.form.get("next")) or url_for(endpoint, **values), 303)
 
 
 def get_default_mail_language() -> str:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -10,10 +12,15 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.actor import Actor
 from portal.core.permissions import Permission
+from portal.identity.people.email_addresses import address_key
 from portal.members import filters
 from portal.members import service as members
+from portal.members.invitations.joining import get_printed_names
+from portal.members.invitations.overview import get_join_statuses
+from portal.members.invitations.revocation import can_join_without_account
 from portal.members.names import get_order_rule_for_language
 from portal.members.registry import ordering
+from portal.members.registry.service import uses_member_weights
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.components import tables
@@ -26,25 +33,56 @@ from portal.web.responses import make_download_response
 
 @route(bp, "/members", Permission.member_read)
 def index() -> ResponseReturnValue:
-    """List members with search, filters, sorting and selection."""
+    """List members with their contacts and invitations, and any company names that await a decision."""
     act = current_actor()
     table = _get_table(act)
     page = _load_page(act, table)
-    rows = page.rows
+    statuses = db.read(get_join_statuses, act)
+    rows = [member for member in page.rows if member.id in statuses]  # One may have just been merged.
+    ids = [member.id for member in rows]
+    signers = _get_signers(ids)
+    signatories = db.read(members.find_members_with_signatory, act, member_ids=ids)
+    has_other_signer = any(
+        address_key(signers[member.id].email) != address_key(member.contact_email) or not member.contact_name
+        for member in rows
+        if member.id in signers
+    )
+    is_strict = not db.fetch(can_join_without_account)
+    is_used = {
+        "actions": act.may(Permission.member_edit),
+        "signatory": is_strict or has_other_signer,
+        "category": bool(db.read(members.list_member_categories, act)),
+        "country": len(db.read(members.list_member_countries, act)) > 1,
+        "weight": db.fetch(uses_member_weights),
+        "reading": current_language() == "ja" and any(member.reading for member in rows),
+    }
+    proposers = db.fetch(
+        members.load_members, [key for key, status in statuses.items() if status.proposed_names]
+    )
     return render_template(
         "members/index.html",
         members=rows,
-        signers=_get_signers([member.id for member in rows]),
-        table=table.with_page(page),
-        signatories=db.read(
-            members.find_members_with_signatory, act, member_ids=[member.id for member in rows]
-        ),
+        table=_hide_unused(table.with_page(page), is_used),
+        statuses=statuses,
+        state_labels=filters.JOIN_STATE_LABELS,
+        has_uninvited=any(status.needs_invitation for status in statuses.values()),
+        proposals={member.id: get_printed_names(member) for member in proposers.values()},
+        signers=signers,
+        signatories=signatories,
+        is_strict=is_strict,
         can=_get_allowed_actions(),
-        may_ask=act.may(Permission.campaign_invite),
     )
 
 
-def _get_signers(member_ids: list[str] | None) -> Mapping[str, object]:
+def _hide_unused(table: TableListing, is_used: Mapping[str, bool]) -> TableListing:
+    """Remove the unused columns and their filters, except those by which the URL sorts or filters."""
+    hidden = {name for name, used in is_used.items() if not used} - {table.wanted.sort, *table.wanted.chosen}
+    columns = tuple(column for column in table.spec.columns if column.name not in hidden)
+    choices = tuple(choice for choice in table.spec.choices if choice.name not in hidden)
+    return replace(table, spec=replace(table.spec, columns=columns, choices=choices))
+
+
+def _get_signers(member_ids: list[str] | None) -> Mapping[str, Any]:
     """Return the current signers by member id. Only staff see them."""
     query = get_hooks().get_current_signers
     return db.fetch(query, member_ids) if query and current_actor().is_staff else {}
@@ -81,6 +119,9 @@ def _query_members(act: Actor, table: TableListing) -> tuple[members.MemberView,
         category=query.get_filter("category"),
         order=get_order_rule_for_language(current_language()),
     )
+    if state := query.get_filter("invitation"):
+        ids = {key for key, status in db.read(get_join_statuses, act).items() if status.main.state == state}
+        matches = tuple(member for member in matches if member.id in ids)
     can_sign = None
     if query.get_filter("signatory"):
         can_sign = {*db.read(members.find_members_with_signatory, act), *_get_signers(None)}

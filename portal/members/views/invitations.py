@@ -74,7 +74,8 @@ def invite_named(invitation_id: str) -> ResponseReturnValue:
     history = _load_invitation_history(invitation_id)
     form = _build_referral_form(history[0], sent=True)
     try:
-        view = db.run(members.invite_referred_colleague, form.verify_step_up(), invitation_id=invitation_id)
+        act = form.verify_step_up() if history[0].roles else current_actor()
+        view = db.run(members.invite_referred_colleague, act, invitation_id=invitation_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
         return _render_invitation(history, form, collect_form_errors(form, error)), error.status
     return redirect_to_seats(
@@ -110,7 +111,7 @@ def address(invitation_id: str) -> ResponseReturnValue:
         with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             view = db.run(
                 members.correct_invitation_email,
-                form.verify_step_up(),
+                form.verify_step_up() if invitation.roles else act,
                 invitation_id=invitation_id,
                 email=form.email.data,
                 name=form.name.data or "",
@@ -121,6 +122,8 @@ def address(invitation_id: str) -> ResponseReturnValue:
                     email=view.email,
                 )
             )
+            if view.for_contact:
+                return flash_and_redirect(message, "members.index")
             return flash_and_redirect(message, "members.sent", invitation_id=view.id)
     page = render_template("members/address.html", form=form, invitation=invitation, problems=form.problems)
     return page, form.status_code

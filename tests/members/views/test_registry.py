@@ -120,7 +120,8 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
     form = {
         name: text.split(f'name="{name}"')[1].split('value="')[1].split('"')[0] for name in ("table", "shown")
     }
-    assert "France" in staff.get(staff.post("/members/import/confirm", page="/members/import", **form))
+    staff.post("/members/import/confirm", page="/members/import", **form)
+    assert "France" in staff.get("/members?sort=country")
     assert (
         staff.client.post(
             "/members/import/confirm", data={"csrf_token": staff.token("/members/import"), "table": "***"}

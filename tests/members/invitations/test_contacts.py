@@ -1,0 +1,280 @@
+"""Inviting contacts from Members, and joining without an account."""
+
+import re
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.digest import hash_token
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, StepUpRequiredError
+from portal.core.ids import new_id
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.members import member_merge, privacy
+from portal.members import service as members
+from portal.members.invitations import signers
+from portal.members.invitations.answers import SsoRegistryAdapter
+from portal.members.invitations.contacts import invite_contacts
+from portal.members.invitations.joining import decide_proposed_names, join_as_contact
+from portal.members.invitations.overview import get_join_statuses
+from portal.members.models import Invitation, Member
+from portal.notifications.models import Message
+from portal.privacy import erasure
+from tests.conftest import make_actor
+from tests.identity.pages import Browser
+from tests.members.conftest import (
+    ASSOCIATION,
+    AT,
+    PASSWORD,
+    give_seat,
+    make_member,
+    make_person,
+    read_invitation_tokens,
+)
+from tests.members.views.test_registry import app, staff
+from tests.support.scenarios.invitations import accept, anonymous, invite, read_invitation
+from tests.support.sessions import restore_step_up
+from tests.web.components.test_tables import count_statements
+
+__all__ = ["app", "staff"]
+SYSTEM = system_actor(AT)
+EMAIL = "aya@mizuki.example"
+NEW_NAME = {"name_en": "Mizuki Music Inc."}
+
+
+def set_assurance(level):
+    db.run(members.set_association, SYSTEM, **ASSOCIATION, choices={"assurance": level})
+
+
+@pytest.fixture
+def member(database):
+    set_assurance("standard")
+    return make_member(contact_email=EMAIL, contact_name="Aya Mizuki", contact_title="CEO")
+
+
+@pytest.fixture
+def token(member, inbox):
+    db.run(invite_contacts, SYSTEM)
+    return read_invitation_tokens(inbox)[0]
+
+
+def get_status(member, at=AT):
+    return db.read(get_join_statuses, system_actor(at))[member.id]
+
+
+def reload(member):
+    return db.fetch(members.load_member, member.id)
+
+
+def join(token, **more):
+    db.run(join_as_contact, anonymous(), token=token, name="Aya Mizuki", title="CEO", **more)
+
+
+def edit(member, **changes):
+    row = replace(members.MemberRow.from_view(member), **changes)
+    db.run(members.edit_member, SYSTEM, member_id=member.id, row=row, shown=reload(member).digest)
+
+
+def execute(*arguments):
+    db.run(lambda session, _act: session.execute(*arguments).close(), SYSTEM)
+
+
+def test_contact_joins_on_one_page_and_staff_accept_the_name(app, staff, member, inbox):
+    staff.post("/members/invite?all=1", page="/members")
+    assert EMAIL in staff.get("/members?invitation=invited")
+    assert EMAIL not in staff.get("/members?invitation=joined")
+    path, contact = f"/invitation/{read_invitation_tokens(inbox)[0]}", Browser(app)
+    page = contact.get(path)
+    assert 'value="CEO"' in page
+    assert 'type="password"' not in page
+    details = {"answer": "accept", "contact_name": "Aya M. Mizuki", "contact_title": "Chair"}
+    assert 'value="Chair"' in contact.post(path, 422, **details, name_en="Mizuki\u202e")
+    assert "You have joined" in contact.get(contact.post(path, **details, **NEW_NAME))
+
+    assert contact.where("/account").startswith("/sign-in")
+    assert db.fetch(identity.find_person, EMAIL) is None
+    assert reload(member) == replace(member, contact_name="Aya M. Mizuki", contact_title="Chair")
+    notified = sa.select(Message.recipient).where(Message.template == "members/name_proposed")
+    assert db.fetch(lambda session: session.scalars(notified).all()) == ["sakura@alliance.example"]
+    assert "Accept name" in staff.get("/members")
+    staff.post(f"/members/{member.id}/name", page="/members", do="accept", **NEW_NAME)
+    assert reload(member).names == {**member.names, "en": "Mizuki Music Inc."}
+    assert "Accept name" not in staff.get("/members")
+
+
+def test_only_the_name_shown_can_be_decided(member, token):
+    join(token, company_names=NEW_NAME)
+    with pytest.raises(StaleDataError):
+        db.run(decide_proposed_names, SYSTEM, member_id=member.id, shown={"name_en": "Other"}, accept=True)
+    db.run(decide_proposed_names, SYSTEM, member_id=member.id, shown=NEW_NAME, accept=False)
+    assert (reload(member), get_status(member).proposed_names) == (member, {})
+
+
+def test_editing_the_name_settles_the_proposal(member, token):
+    join(token, company_names=NEW_NAME)
+    edit(member, names={"en": "Mizuki Music Inc."})
+    assert not get_status(member).proposed_names
+
+
+def test_password_account_and_sso_cannot_accept_invitation_without_roles(token):
+    with pytest.raises(Conflict):
+        accept(token)
+    assert db.fetch(identity.find_person, EMAIL) is None
+    user, sso = make_actor(person_id=make_person(EMAIL).id, at=AT), SsoRegistryAdapter()
+    with pytest.raises(Conflict):
+        db.run(members.accept_invitation, user, token=token)
+    assert db.run(sso.invited, anonymous(), token_hash=hash_token(token)) is None
+    with pytest.raises(Conflict):
+        db.run(sso.accept, user, token_hash=hash_token(token))
+
+
+def test_invitation_to_a_role_is_listed_but_cannot_be_joined(member, inbox):
+    invite(member)
+    assert get_status(member).main.state == "invited"
+    with pytest.raises(Conflict):
+        join(read_invitation_tokens(inbox)[0])
+    with pytest.raises(Conflict):
+        invite(member, email="ren@mizuki.example", roles=[])
+
+
+def test_referred_colleague_becomes_the_contact_without_roles(member, token):
+    db.run(members.redirect_invitation, anonymous(), token=token, name="Ren", email="ren@mizuki.example")
+    assert reload(member) == member
+    assert db.run(invite_contacts, SYSTEM) == ()
+    assert not db.run(
+        members.invite_referred_colleague, SYSTEM, invitation_id=read_invitation(token).id
+    ).roles
+    assert reload(member) == replace(
+        member,
+        contact_email="ren@mizuki.example",
+        contact_name="Ren",
+        contact_title="",
+        contact_changed_at=AT,
+    )
+
+
+def test_company_admin_cannot_manage_the_contact(member, token):
+    manager = make_actor(Role.manager, member_id=member.id, at=AT)
+    with pytest.raises(Forbidden):
+        db.run(invite_contacts, manager, member_ids=[member.id])
+    with pytest.raises(NotFound):
+        db.run(members.revoke_invitation, manager, invitation_id=read_invitation(token).id)
+
+
+def test_signature_request_leaves_the_invitation_open(member, token):
+    db.run(signers.invite_viewer, SYSTEM, invitee=signers.Invitee(member.id, "Aya", EMAIL, "en", ""))
+    join(token)
+    status = get_status(member)
+    assert (status.main.state, len(status.other_invitations)) == ("joined", 1)
+
+
+def change_address(member):
+    edit(member, contact_email="ren@mizuki.example")
+
+
+def merge(member):
+    db.run(member_merge.merge_entry, SYSTEM, twin_id=member.id, kept_id=make_member("other").id)
+
+
+def erase(_member):
+    person_id = make_person(EMAIL).id
+    shown = db.read(erasure.preview_erasure, SYSTEM, person_id=person_id).digest
+    db.run(erasure.erase_account, SYSTEM, person_id=person_id, shown=shown)
+
+
+def become_strict(_member):
+    set_assurance("strict")
+
+
+@pytest.mark.parametrize("change", [change_address, merge, erase, become_strict])
+def test_outdated_invitation_is_revoked(member, token, change):
+    change(member)
+    assert read_invitation(token).state == "revoked"
+
+
+def test_joining_outlasts_the_invitation_but_not_the_address(member, token):
+    edit(member, contact_email=EMAIL.upper())
+    join(token)
+    assert db.run(
+        lambda session, _act: privacy.purge_closed_invitations(session, before=AT + timedelta(1)), SYSTEM
+    )
+    assert get_status(member).main.state == "joined"
+    change_address(member)
+    assert get_status(member).main.state == "not_invited"
+
+
+def test_invite_all_renews_expired_invitations_and_skips_the_rest(member, token):
+    make_member("no-contact")
+    give_seat(
+        make_person("bo@bell.example"), make_member("bell", contact_email="bo@bell.example"), Role.viewer
+    )
+    assert db.run(invite_contacts, SYSTEM) == ()
+    later = AT + timedelta(days=14)
+    assert get_status(member, later).main.state == "expired"
+    assert [sent.sendings for sent in db.run(invite_contacts, system_actor(later))] == [2]
+    execute(sa.update(Message).values(state="bounced", secret=None))
+    assert get_status(member, later).main.state == "failed"
+
+
+def test_inviting_and_correcting_need_a_step_up_only_at_strict(member):
+    act = replace(
+        make_actor(Role.case_manager, person_id=make_person("sam@alliance.example").id, at=AT), proof=None
+    )
+    (sent,) = db.run(invite_contacts, act)
+    db.run(members.correct_invitation_email, act, invitation_id=sent.id, email="ren@mizuki.example")
+    assert reload(member) == replace(member, contact_email="ren@mizuki.example", contact_changed_at=AT)
+    set_assurance("strict")
+    with pytest.raises(StepUpRequiredError):
+        db.run(invite_contacts, act)
+
+
+def test_strict_invites_the_contacts_shown_as_signers(app, staff, member, inbox):
+    restore_step_up(app)
+    set_assurance("strict")
+    make_member("own", contact_email="sakura@alliance.example")
+    path = "/members/invite?all=1"
+    shown = re.search(r'name="shown" value="([^"]+)"', staff.get(path))[1]
+    assert "The list has changed" in staff.post(path, 422, shown="other", password=PASSWORD)
+    staff.post(path, 422, shown=shown)
+    staff.post(path, shown=shown, password=PASSWORD)
+    (sent,) = map(read_invitation, read_invitation_tokens(inbox))
+    assert (sent.roles, sent.authority) == ({Role.signatory}, "CEO")
+
+
+def test_members_hides_unused_columns_and_row_actions_return_to_it(staff, member, token):
+    page = staff.get("/members")
+    assert [label for label in ("Category", "Country", "Voting weight", "Signer") if label in page] == [
+        "Category"
+    ]
+    path = "/members?category=music"
+    assert staff.post(f"/invitations/{read_invitation(token).id}/revoke", page=path, next=path) == path
+    assert "nobody to invite" in staff.post("/members/invite", 200, page=path)
+
+
+def test_members_takes_as_many_statements_for_2000_companies_as_for_36(staff, member):
+    db.run(invite_contacts, system_actor(datetime.now(UTC)))
+    company, invitation = db.fetch(
+        lambda session: [
+            session.execute(model.__table__.select()).one()._asdict() for model in (Member, Invitation)
+        ]
+    )
+
+    def add_and_count(number):
+        ids = [new_id() for _ in range(number)]
+        copies = [company | {"id": key, "slug": None} for key in ids]
+        for copy in copies[::30]:
+            copy.update(joined_at=AT, proposed_names=NEW_NAME)
+        execute(Member.__table__.insert(), copies)
+        execute(
+            Invitation.__table__.insert(),
+            [invitation | {"id": key, "member_id": key, "token_hash": key} for key in ids],
+        )
+        return [count_statements(staff.client, url) for url in ("/members", "/members?invitation=invited")]
+
+    staff.get("/members")
+    for_36 = add_and_count(35)
+    assert add_and_count(1_964) == for_36
