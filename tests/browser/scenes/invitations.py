@@ -175,6 +175,7 @@ def show_bulk_invitation(director: Director) -> None:
     """Show the preview of a bulk invitation, with valid and invalid lines."""
 
     def scene(walker: Walker) -> None:
+        walker.visit("/members/invite?all=1")
         for lines in (BULK_LINES.splitlines()[0], BULK_LINES):
             walker.page.goto(walker.site.url + "/members/invitations")
             walker.page.fill("#lines", lines)

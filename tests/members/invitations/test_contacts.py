@@ -83,6 +83,7 @@ def execute(*arguments):
     db.run(lambda session, _act: session.execute(*arguments).close(), SYSTEM)
 
 
+@pytest.mark.both_databases
 def test_contact_joins_on_one_page_and_staff_accept_the_name(app, staff, member, inbox):
     staff.post("/members/invite?all=1", page="/members")
     assert EMAIL in staff.get("/members?invitation=invited")
@@ -165,6 +166,7 @@ def test_company_admin_cannot_manage_the_contact(member, token):
         db.run(members.revoke_invitation, manager, invitation_id=read_invitation(token).id)
 
 
+@pytest.mark.both_databases
 def test_signature_request_leaves_the_invitation_open(member, token):
     db.run(signers.invite_viewer, SYSTEM, invitee=signers.Invitee(member.id, "Aya", EMAIL, "en", ""))
     join(token)
@@ -196,6 +198,7 @@ def test_outdated_invitation_is_revoked(member, token, change):
     assert read_invitation(token).state == "revoked"
 
 
+@pytest.mark.both_databases
 def test_joining_outlasts_the_invitation_but_not_the_address(member, token):
     edit(member, contact_email=EMAIL.upper())
     join(token)
@@ -207,6 +210,7 @@ def test_joining_outlasts_the_invitation_but_not_the_address(member, token):
     assert get_status(member).main.state == "not_invited"
 
 
+@pytest.mark.both_databases
 def test_invite_all_renews_expired_invitations_and_skips_the_rest(member, token):
     make_member("no-contact")
     give_seat(
