@@ -206,7 +206,7 @@ class SeatView:
 
     @property
     def verified_name(self) -> str | None:
-        """The name for which the authority was verified. A binding role is in effect only under this name."""
+        """The name for which the authority was verified. At Strict, a binding role needs this name."""
         return self.standing.verified_name if self.standing else None
 
     @property

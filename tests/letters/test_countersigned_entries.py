@@ -108,10 +108,10 @@ def test_changed_naming_is_reported_but_an_identical_answer_is_not(case):
     scenario.sign(0, consents={**CONSENTS, "naming": "addressee"})
     with pytest.raises(StaleDataError, match=r"Company 0, Inc\. changed how it is named"):
         db.fetch(require_entries_seen, *arguments)
-    member_id, naming, _, works = arguments[2].split(".")
+    member_id, naming, _, rest = arguments[2].split(".", 3)
     scenario.sign(0, consents={**CONSENTS, "naming": "unnamed"})
     with pytest.raises(StaleDataError, match=r"changed how it is named\. Review"):
-        db.fetch(require_entries_seen, *arguments[:2], f"{member_id}.{naming}.printed-signer.{works}")
+        db.fetch(require_entries_seen, *arguments[:2], f"{member_id}.{naming}.printed-signer.{rest}")
 
 
 def test_unseen_supporter_or_malformed_manifest_is_rejected(case):

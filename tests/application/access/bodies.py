@@ -29,8 +29,10 @@ from portal.members import service as members
 from portal.privacy import erasure, retention
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.company_names import digest_name
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline.queries import get_offline_answer
+from portal.signoffs.rounds.queries import get_roll_line
 from portal.works import service as works
 from tests.application.access import campaign
 from tests.application.access.world import PASSWORD, World
@@ -144,6 +146,12 @@ def _offline_answer_digest(world: World) -> str:
 
 def _confirm_offline_answer(world: World) -> Body:
     return {"shown": _offline_answer_digest(world)}
+
+
+def _confirm_name(world: World) -> Body:
+    round_ = _round(world)
+    line = db.fetch(get_roll_line, round_.id, world.things["own"]["member_id"])
+    return {"company_name": digest_name(round_, line)}
 
 
 def _lift_reservation(world: World) -> Body:
@@ -472,6 +480,7 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.confirm_heard": _confirm_offline_answer,
     "signoffs.end_correction": _pending_correction,
     "signoffs.leave": {"reason": ""},
+    "signoffs.confirm_name": _confirm_name,
     "signoffs.lift": _lift_reservation,
     "signoffs.object_to": lambda world: {"shown": _round(world, "corrected_round_id").revision_digest},
     "signoffs.remind": {"all": "yes"},
