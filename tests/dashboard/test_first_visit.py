@@ -71,7 +71,7 @@ def test_home_page_works_for_member_that_declined_or_left(app, state, message):
 def test_campaign_pages_return_404_to_uninvited_member(app):
     scenario = make_works_scenario()
     client = client_with_new_seat(app, scenario.stranger)
-    open_home(client)
+    assert "No letters yet." in client.get("/").text
     for suffix in ("", "/steps", "/letters", "/exhibits", "/works"):
         assert client.get(f"/campaigns/{scenario.campaign_id}{suffix}").status_code == 404, suffix
 

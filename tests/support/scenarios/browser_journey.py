@@ -94,6 +94,15 @@ class Journey:
         user.tick(NAMING_LABELS[naming])
         self.wishes.choose(company, naming)
 
+    def sign_in_with_code(self, email, *, checked=False):
+        member = self.add_user(email, checked=checked, viewport=PHONE)
+        member.open(f"{self.portal.url}/sign-in")
+        member.page.locator("main input[name=email]").first.fill(email)
+        member.press("Email me a code")
+        member.enter_credential("Ten-digit code", self.mail.take(email, r"(?m)^\s*\d{10}\s*$")[0])
+        member.press("Sign in")
+        return member
+
     def sign(self, email, *, works=False, without_list=False, checked=False):
         member = self.add_user(email, checked=checked, viewport=PHONE)
         subject = msg("Please review and sign: %(subject)s", subject="").render(self.language)

@@ -1,0 +1,108 @@
+"""From the member sheet to the downloaded letter, with members who sign in instead of following a link."""
+
+import csv
+from typing import NamedTuple
+
+import pytest
+
+from tests.journeys.counting import Counts
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.scenarios.browser_journey import PHONE, start
+from tools.datasets import TEST_DATA
+
+__all__ = ["start"]  # fixtures
+
+pytestmark = pytest.mark.browser
+INVITATION = r"https?://\S+/invitation/\S+"
+
+
+class Contact(NamedTuple):
+    company: str
+    name: str
+    title: str
+    email: str
+
+
+CONTACTS = [
+    Contact("Lanturn Games LLC", "Aiko Mori", "CEO", "aiko@lantern.example"),
+    Contact("Northgate Interactive, Inc.", "Sam Okafor", "General Counsel", "sam@northgate.example"),
+]
+
+
+def import_and_invite(journey, secretary, contacts):
+    sheet = journey.folder / "studios.csv"
+    with sheet.open("w", encoding="utf-8", newline="") as file:
+        csv.writer(file).writerows([("Studio", "Contact", "Title", "Email"), *contacts])
+    secretary.open(f"{journey.portal.url}/members")
+    secretary.take_counts()
+    secretary.press("Import members")
+    secretary.find_field("Member list (CSV, XLSX)").set_input_files(sheet)
+    secretary.press("Preview import")
+    secretary.press("Add members")
+    secretary.press("Invite all")
+    assert secretary.take_counts() == Counts(4, 3, 0)
+
+
+def join_after_resend(journey, secretary, contact, corrected_name):
+    journey.mail.take(contact.email, INVITATION)
+    with secretary.page.expect_navigation():
+        secretary.page.get_by_role("row", name=contact.email).get_by_role("button", name="Resend").click()
+    member = journey.add_user(contact.email, viewport=PHONE)
+    member.open(journey.mail.take(contact.email, INVITATION)[0])
+    member.fill("Company name", corrected_name)
+    member.press("Join")
+    member.see("You have joined")
+
+
+def sign_in_and_approve(journey, contact, *, checked=False):
+    member = journey.sign_in_with_code(contact.email, checked=checked)
+    member.press("Review and sign")
+    assert member.find_field("Your job title").input_value() == contact.title
+    journey.choose_naming(member, contact.company)
+    member.press("Approve and sign")
+    return member
+
+
+def run_first_week(journey, contacts, corrected_name):
+    first, secretary = contacts[0], journey.set_up()
+    import_and_invite(journey, secretary, contacts)
+    join_after_resend(journey, secretary, first, corrected_name)
+
+    secretary.open(journey.portal.url)
+    journey.start_letter(secretary)
+    secretary.press("Add all members")
+    secretary.press("Continue")
+    secretary.press("Send for signature")
+    member = sign_in_and_approve(journey, first, checked=True)
+    for contact in contacts[1:]:
+        sign_in_and_approve(journey, contact).page.close()
+
+    secretary.open(f"{journey.portal.url}/members")
+    secretary.press("Accept name")
+    journey.wishes.merge(first.company, corrected_name)
+    member.open(journey.portal.url)
+    member.press("Confirm name")
+    member.see(corrected_name)
+    member.press("Confirm name")
+
+    text = journey.countersign(secretary)
+    member.open(journey.portal.url)
+    assert extract_pdf_text(member.download("Download", journey.folder / "own.pdf").read_bytes()) == text
+    assert first.company not in text
+    for name in (corrected_name, *(contact.company for contact in contacts[1:])):
+        assert name in text
+
+
+def test_invited_members_sign_in_approve_and_download(start):
+    run_first_week(start(), CONTACTS, "Lantern Games LLC")
+
+
+@pytest.mark.soak
+@pytest.mark.shared("catalogue")
+def test_first_week_with_a_real_member_list(start):
+    with (TEST_DATA / "catalogue" / "members.csv").open(encoding="utf-8-sig") as file:
+        rows = list(csv.DictReader(file))
+    contacts = [Contact(row["name_en"], "Aiko Mori", "Counsel", row["contact_email"]) for row in rows]
+    run_first_week(
+        start(), [contacts[0]._replace(company="Misspelt Ltd"), *contacts[1:]], contacts[0].company
+    )
