@@ -36,12 +36,12 @@ def build_member_table_spec(
             TableColumn("name", msg("Member")),
             TableColumn("contact", msg("Contact person"), sorts=False),
             TableColumn("invitation", msg("Invitation"), sorts=False),
-            TableColumn("actions", msg("Actions"), sorts=False),
             TableColumn("signatory", msg("Signer"), sorts=False),
             TableColumn("category", msg("Category")),
             TableColumn("country", msg("Country")),
             TableColumn("weight", msg("Voting weight"), numeric=True, falls=True),
             *([TableColumn("reading", msg("Phonetic name (katakana)"))] if with_readings else []),
+            TableColumn("actions", msg("Actions"), sorts=False),
         ),
         sort="name",
         choices=(
