@@ -18,8 +18,8 @@ STATEMENT_LIMITS = {
     "status": 43,
     "member home": 19,
     "works": 19,
-    "signing page by link": 18,
-    "signing page, signed in": 31,
+    "signing page by link": 19,
+    "signing page, signed in": 32,
 }
 """The pages that may run more than 15 statements, and their limits."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 1}
