@@ -8,6 +8,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
+from portal.members.models import Member
 from portal.signoffs.requests import service as requests
 from tests.signoffs.requests.helpers import create_account
 from tests.signoffs.scenario import create_test_campaign
@@ -119,3 +120,11 @@ def test_account_holder_signs_under_their_request_without_the_link(site, round_i
     page = Page(client, client.get(f"/rounds/{round_id}/sign?signer={asked.id}"))
     page.press("Approve and sign", title="Counsel")
     assert get_answer(site, round_id).act["evidence"]["signature_request"]["id"] == asked.id
+
+
+def test_contact_without_a_letter_signs_in_to_your_letters(site, round_id):
+    update = sa.update(Member).values(contact_email=EMAIL)
+    db.run(lambda session, _act: session.execute(update).close(), site.scenario.staff)
+    home = ask_for_code(site).enter_code("Sign in")
+    assert (home.path, home.html.findtext(".//h1")) == ("/", "Your letters")
+    assert home.open(f"/rounds/{round_id}/sign").path == "/sign-in"
