@@ -18,7 +18,7 @@ from portal.signoffs.rounds.roll import digest_roll
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.link_signer import Signer, get_answer, request_signer, round_id
+from tests.support.scenarios.link_signer import Signer, get_answer, read_secrets, request_signer, round_id
 from tests.support.scenarios.offline_answers import confirm, record_answer, voting
 from tests.support.scenarios.renames import rename_company, rename_signer, run_jobs
 from tests.support.scenarios.voting_site import site
@@ -145,6 +145,20 @@ def test_link_confirms_with_its_code_and_reveals_nothing_without_it(site, round_
     assert (get_printed_name(site.scenario), read_link()) == (NEW, unsigned)
     rename_company(site.scenario, 0, OLD)
     assert "Company name confirmed." in press_confirm(signer.client, f"/rounds/{round_id}/sign")
+
+
+@pytest.mark.integration
+def test_emailed_link_confirms_after_approval(site, round_id):
+    signer = request_signer(site, round_id)
+    signer.confirm(signer.start())
+    site.scenario.submissions.clear()
+    site.scenario.carry(1, 2)
+    rename_company(site.scenario, 0, NEW)
+    assert {context["member"]["en"] for _, context in list_mail(REQUEST)} == {NEW}
+    signer = Signer(site)
+    (signer.path,) = read_secrets(REQUEST)[0].values()
+    signer.confirm(press_confirm(signer.client, signer.path))
+    assert get_printed_name(site.scenario) == NEW
 
 
 def test_signed_in_user_confirms_after_approval(site):

@@ -108,5 +108,5 @@ def request_name_confirmation(session: Session, act: Actor, *, round_id: str, me
             member_ids=[member_id],
             roles=(Role.signatory,),
             about=digest_of(name)[-16:],
-            context={"member": dict(line.names), "new_name": name},
+            context={"new_name": name},
         )

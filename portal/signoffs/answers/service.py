@@ -409,7 +409,6 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
     if new.reservation is not None:
         _create_reservation(session, act, new.round, row, new.reservation)
     email_context = {
-        "member": dict(current.names),
         "decision": new.decision.value,
         "digest": row.digest,
         "signoff_id": row.id,

@@ -43,12 +43,15 @@ def list_round_recipients(
         )
         for member_id, seats in members.get_active_seats_by_member(session, may_have_seats, *roles).items()
     }
+    names = members.member_names(session, may_have_seats & {row.member_id for row in signers})
     for row in signers:
         users = recipients.get(row.member_id, ())
         if row.member_id in unique_ids and all(address_key(user.email) != row.email_key for user in users):
             recipients[row.member_id] = (
                 *users,
-                RequestedSigner(row.id, row.email, row.language, row.name, row.names),
+                RequestedSigner(
+                    row.id, row.email, row.language, row.name, names.get(row.member_id, row.names)
+                ),
             )
     return recipients
 
