@@ -111,7 +111,7 @@ def approve_letter(member: Person) -> None:
     member.enters_password()
     member.accepts_missing_works()
     member.clicks("Approve and sign")
-    member.sees("This is your receipt.")
+    member.sees("Your answer has been recorded.")
 
 
 def capture_issue(staff: Person, officer: Person, folder: Path) -> Path:

@@ -108,7 +108,10 @@ def _sign_by_link(app: Flask, companies: int) -> Measurements:
         answer |= {"title": "Counsel", "task": "", "naming": "public"}
         fields = hidden_fields(client.post(link, data=answer).text)
         fields["email_code"] = _read_secret("signoffs/code", address)["code"]
-        assert "This is your receipt." in client.post(f"{link}/code", data=fields, follow_redirects=True).text
+        assert (
+            "Your answer has been recorded."
+            in client.post(f"{link}/code", data=fields, follow_redirects=True).text
+        )
 
     coalition, _ = _build_coalition(app, 3)
     link_load._send_letter(coalition, companies)

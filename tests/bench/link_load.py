@@ -83,7 +83,7 @@ def _sign(topology: Topology, inbox: Inbox, number: int) -> tuple[str, str]:
     answer = read_defaults(browser.get(link).text) | {"title": "Counsel", "task": "", "key": key}
     fields = hidden_fields(browser.post(link, answer | {"naming": "public"}).text)
     receipt = browser.post(f"{link}/code", fields | {"email_code": codes.get(timeout=TIMEOUT)}).location
-    assert "This is your receipt." in browser.get(receipt).text
+    assert "Your answer has been recorded." in browser.get(receipt).text
     return key, receipt.removeprefix("/signoffs/")
 
 

@@ -61,7 +61,7 @@ def test_sign_button_is_visible_on_phone_and_signs_without_javascript(
         enter_code(page, "Confirm and sign")
         page.get_by_label("Sign without a works list").check()
         page.get_by_role("button", name="Confirm and sign").click()
-        page.get_by_text("This is your receipt.").wait_for()
+        page.get_by_text("Your answer has been recorded.").wait_for()
 
 
 @pytest.mark.parametrize("has_script", [True, False])
@@ -78,7 +78,7 @@ def test_decline_button_focuses_reason_field_and_needs_no_job_title(
         page.keyboard.insert_text("Not this year.")
         page.get_by_role("button", name="Send answer").click()
         enter_code(page, "Confirm and send")
-        page.get_by_text("This is your receipt.").wait_for()
+        page.get_by_text("Your answer has been recorded.").wait_for()
 
 
 def test_personal_link_pages_are_accessible_and_do_not_overflow(

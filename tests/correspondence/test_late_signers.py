@@ -232,7 +232,7 @@ def test_unanswered_company_keeps_its_link_for_the_next_supplement(issued):
         assert fields.items() >= {**entered, "letter": issued.scenario.round.letter_id}.items()
     page = submit_answer_form(signer, tabs[1], **entered)
     assert "Your answer was not sent" in page
-    assert "This is your receipt" in submit_answer_form(signer, page)
+    assert "Your answer has been recorded." in submit_answer_form(signer, page)
     countersign_and_add(issued)
     assert issued.run(letters.get_addenda, name="addressee").total == 4
 

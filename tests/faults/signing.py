@@ -133,7 +133,7 @@ class LinkSigners(SimulatedUsers):
                 break  # Otherwise it was the late code of an earlier attempt.
         signoff_id = _read_redirect(response, r"/signoffs/(\w+)")
         assert self.work.signed.setdefault(key, signoff_id) == signoff_id, "one answer has two receipts"
-        assert "This is your receipt." in _require_page(browser.get(response.location))
+        assert "Your answer has been recorded." in _require_page(browser.get(response.location))
         return signoff_id
 
     def _issue_letters(self) -> None:

@@ -161,7 +161,7 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
         joiner.enters_password()
         joiner.accepts_missing_works()
         joiner.clicks("Approve and sign")
-        joiner.sees("This is your receipt.")
+        joiner.sees("Your answer has been recorded.")
     countersign(coalition, vote, "Countersign and add")
     return [joiner.name for joiner in joiners]
 

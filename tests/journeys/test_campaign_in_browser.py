@@ -314,7 +314,7 @@ def sign_letter(naoko: Person, wishes: Wishes) -> None:
     naoko.sees("Your answer was not sent.")
     naoko.enters_password()  # the other fields are preserved
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "髙橋映像株式会社", "Signed")
+    naoko.sees("Your answer has been recorded.", "髙橋映像株式会社", "Signed")
 
 
 def download_public_letter(naoko: Person, folder: Path) -> Path:
@@ -410,6 +410,8 @@ def sign_letter_in_japanese(shota: Person) -> None:
     shota.enters_password()
     shota.accepts_missing_works()
     shota.clicks("Approve and sign")
-    shota.sees("Your answer has been recorded. This is your receipt.", "recipients only")
+    shota.sees("Your answer has been recorded.")
+    shota.page.get_by_text(shota.translate("View receipt")).click()
+    shota.sees("recipients only")
     shota.opens_email("【回答控え】")
     shota.sees("銀河ほたる動画株式会社")

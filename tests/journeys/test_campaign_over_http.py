@@ -52,7 +52,7 @@ def test_campaign_runs_over_http_from_setup_to_verified_letter(installation, wis
     for signer in signers:
         wishes.choose(COMPANIES[signer.email][0], APPROVAL["naming"], APPROVAL["listing"])
         signer.follow_mail("/rounds/").submit_form(**APPROVAL, password=PASSWORD)
-        assert "This is your receipt" in signer.text
+        assert "Your answer has been recorded." in signer.text
     staff.open_page(vote).submit_form(f"{vote}/close")
     officer.follow_mail("/rounds/").submit_form(password=PASSWORD)
     staff.open_page("/").follow_link("/issue$").submit_form(password=PASSWORD)

@@ -77,7 +77,7 @@ def test_each_voting_decision_can_be_submitted_by_keyboard(
         user.types("Reason for declining", "The second demand goes too far.")
     user.types("Your password", PASSWORD)
     user.presses("Approve and sign" if approves else "Send answer")
-    user.sees("Your answer has been recorded. This is your receipt.", receipt)
+    user.sees("Your answer has been recorded.", receipt)
 
 
 @pytest.mark.soak

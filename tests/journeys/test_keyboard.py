@@ -148,7 +148,7 @@ def sign_letter(naoko: KeyboardUser, wishes: Wishes) -> None:
     naoko.assert_error_summary_is_first()
     naoko.types("Your password", PASSWORD)
     naoko.presses("Approve and sign")
-    naoko.sees("This is your receipt.", "髙橋映像株式会社", "Signed")
+    naoko.sees("Your answer has been recorded.", "髙橋映像株式会社", "Signed")
 
 
 def switch_language_and_sign_out(naoko: KeyboardUser) -> None:

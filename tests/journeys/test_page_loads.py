@@ -109,7 +109,7 @@ def sign_letter(naoko: Person, wishes: Wishes) -> None:
     wishes.choose("Takahashi Eizo Inc.", "public")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "Signed")
+    naoko.sees("Your answer has been recorded.", "Signed")
 
 
 # --- the secretariat ------------------------------------------------------------------------------

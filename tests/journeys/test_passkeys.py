@@ -145,7 +145,7 @@ def sign_letter_with_passkey(naoko: Person, wishes: Wishes) -> None:
     naoko.page.get_by_role("button", name="Confirm with passkey").click()
     naoko.page.get_by_text("Identity confirmed. You can now submit the form.").wait_for()
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "Signed")
+    naoko.sees("Your answer has been recorded.", "Signed")
 
 
 def get_signoff_factors(portal: Site) -> list[str]:

@@ -149,7 +149,7 @@ def sign(journey, user, company, *, naming=None, has_code=False):
         enter_code(journey, user, "Confirm and sign")
         user.see("Your company has submitted a works list, which your signature will cover.")
         user.press("Confirm and sign")
-    user.see("Your answer has been recorded. This is your receipt.")
+    user.see("Your answer has been recorded.")
 
 
 def declare_joint_ownership(user):
@@ -275,7 +275,7 @@ def decline(journey, company):
     user.fill("Reason for declining", "March is too late.")
     user.press("Send answer")
     enter_code(journey, user, "Confirm and send")
-    user.see("Your answer has been recorded. This is your receipt.")
+    user.see("Your answer has been recorded.")
 
 
 def check_edition(journey, secretary, edition, companies, named):

@@ -101,7 +101,7 @@ def read_and_sign_letter(naoko: Person, wishes: Wishes) -> None:
     wishes.choose("Takahashi Eizo Inc.", "public")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "Signed")
+    naoko.sees("Your answer has been recorded.", "Signed")
 
 
 def assert_quorum_is_shown(sakura: Person) -> None:

@@ -164,7 +164,9 @@ def test_english_job_title_is_recorded_and_survives_a_revision(app, office, visi
     assert (yamada.status, list_choices(yamada, "english_title")) == (422, ["x" * 300])
     sign(yamada, title="法務部長", english_title="Head of Legal")
     revise(office)
-    sign(visit(YAMADA), title="法務部長")
+    yamada = sign(visit(YAMADA), title="法務部長")
+    assert list_choices(yamada, "english_title") == ["Head of Legal"]
+    yamada.press("Confirm and sign")
     assert list_signatories(app, office)[0]["signer"]["title"] == {"ja": "法務部長", "en": "Head of Legal"}
 
 
@@ -180,7 +182,8 @@ def test_latin_name_is_recorded_and_survives_a_revision(app, office, visit):
     revise(office)
     yamada = visit(YAMADA)
     assert "Taro" not in "".join(list_choices(yamada, "latin_name")), "a link shows nothing of the answer"
-    sign(yamada)
+    assert list_choices(sign(yamada), "latin_name") == ["Taro Yamada"]
+    yamada.press("Confirm and sign")
     assert list_signatories(app, office)[0]["signer"]["latin_name"] == "Taro Yamada"
     yamada.open(yamada.link)
     assert list_choices(yamada, "latin_name") == ["Taro Yamada"]

@@ -123,6 +123,8 @@ def _build_form(
     elif submitted is None and (supplemented := letter_review.letter.supplements):
         original = db.read(signoffs.get_round, act, round_id=supplemented.round_id)
         form.visibility.data, form.officers_needed.data = original.visibility.value, original.officers_needed
+    elif submitted is None:  # A client that omits the field keeps the form's default.
+        form.visibility.data = signoffs.Visibility.counts.value
     campaign = db.read(campaigns.get_campaign, act, letter_review.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
     form.issuers.choices = [

@@ -27,7 +27,13 @@ from portal.signoffs.answers.entry import (
     parse_printed_person,
     wants_latin_name,
 )
-from portal.signoffs.answers.history import get_earlier_consents, get_last_printed_person, list_round_signoffs
+from portal.signoffs.answers.history import (
+    get_earlier_consents,
+    get_last_english_title,
+    get_last_latin_name,
+    get_last_printed_person,
+    list_round_signoffs,
+)
 from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
 from portal.signoffs.answers.signing_page import may_have_signed
 from portal.signoffs.consents import narrow_consents
@@ -110,9 +116,7 @@ def submit_answer(
     *seen_answer* is the id of the company's last sign-off when the page was shown, or "none". If it is given,
     a colleague's later, different decision raises `StaleDataError`.
     """
-    approves = answer["decision"] in APPROVALS
-    if approves and earlier == UNSEEN:
-        title = title.strip() or act.authority
+    approves, title = answer["decision"] in APPROVALS, " ".join(title.split())
     if seen_answer or (approves and earlier):
         row = db.lock_row_shared(session, Round, round_id)
         # Lock the roll entry now, so that no colleague answers between this check and the sign-off.
@@ -124,12 +128,17 @@ def submit_answer(
         if (
             approves
             and earlier
-            and (must_choose or _needs_confirmation(session, view, member_id, title, earlier, answer))
+            and (
+                must_choose
+                or _needs_confirmation(session, act, view, member_id, answer, title=title, earlier=earlier)
+            )
             and not is_answer_recorded(session, round_id, member_id, answer["key"])
         ):
             raise ConfirmationRequiredError
+    if approves and earlier == UNSEEN:
+        title = title or act.authority
     declare_authority(session, act, round_id=round_id, title=title, required=approves)
-    return submit_signoff(session, act, round_id=round_id, **answer)
+    return submit_signoff(session, act, round_id=round_id, job_title=title, **answer)
 
 
 def _require_answer_seen(
@@ -154,21 +163,41 @@ def _needs_list_choice(session: Session, view: RoundView, member_id: str) -> boo
 
 
 def _needs_confirmation(
-    session: Session, view: RoundView, member_id: str, title: str, earlier: str, answer: Mapping[str, Any]
+    session: Session,
+    act: Actor,
+    view: RoundView,
+    member_id: str,
+    answer: Mapping[str, Any],
+    *,
+    title: str,
+    earlier: str,
 ) -> bool:
     last = get_earlier_consents(session, view, member_id)
     if earlier != digest_earlier(last) and narrow_consents(answer["consents"], last) != answer["consents"]:
         return True
     if earlier != UNSEEN:
         return False
-    # Another person's name is neither dropped nor put under a new text without the signer seeing it.
-    if (
-        answer.get("printed_person") is None
-        and may_print_signer(view.frame, member_id, answer["consents"]["naming"])
-        and get_last_printed_person(session, view.letter_id, member_id)
-    ):
+    if _has_unseen_details(session, act, view, member_id, title, answer):
         return True
     if answer["consents"]["naming"] != "public" and mentions_offered_title(session, view, member_id):
         return True
     submission = preconditions.get_current_submission(session, view.campaign_id, member_id)
-    return not title or (submission.id is not None and not answer["shown"].submission)
+    return not (title or act.authority) or (submission.id is not None and not answer["shown"].submission)
+
+
+def _has_unseen_details(
+    session: Session, act: Actor, view: RoundView, member_id: str, title: str, answer: Mapping[str, Any]
+) -> bool:
+    """Return True if a link's form left empty a remembered detail that the letter would print."""
+    is_printed = may_print_signer(view.frame, member_id, answer["consents"]["naming"])
+    if not is_printed or answer.get("printed_person") is not None:
+        return False
+    if not title or get_last_printed_person(session, view.letter_id, member_id):
+        return True
+    signer = get_printed_signer(view.frame, member_id, act.person_name)
+    remembered = {
+        "latin_name": get_last_latin_name(session, view.letter_id, member_id, signer),
+        "english_title": get_last_english_title(session, view.letter_id, member_id, title),
+    }
+    is_left_empty = any(value and not answer.get(name) for name, value in remembered.items())
+    return is_left_empty and wants_latin_name(signer, view.subject)

@@ -19,7 +19,7 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.dates import get_babel_locale
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting.text.document import check_text
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
@@ -150,11 +150,14 @@ def confirm_entry(
     shown: str,
     consents: Consents | None,
     authority: Mapping[str, Any] | None,
+    *,
+    title: str = "",
 ) -> dict[str, Any] | None:
     """Return the ``signer`` and ``logo`` to record with a sign-off, or None if nothing is to be printed.
 
     *shown* is the digest of the displayed entry; if it is empty, none was displayed. A joint issuer's signer
     is then still recorded, as the consent wording says. Raises `StaleDataError` if the entry has changed.
+    An entered *title* replaces the account's, which keeps its translations if it is the same.
     """
     is_agreed = bool(shown) or act.member_id in list_issuer_ids(frame)
     if not is_agreed or consents is None or consents.naming is Naming.unnamed:
@@ -163,7 +166,9 @@ def confirm_entry(
     if shown and entry.digest != shown:
         raise StaleDataError(ENTRY_CHANGED_MESSAGE)
     if act.grant is not None and authority is not None:
-        entry = replace(entry, title=_clean_title({act.language: authority["basis"]}))
+        title = authority["basis"]
+    if title and title not in entry.title.values():
+        entry = replace(entry, title=_clean_title({act.language: title}))
     return _serialize_entry(entry if shown else replace(entry, logo=None))
 
 
@@ -205,12 +210,17 @@ def add_latin_name(
     return {**printed, "signer": {**signer, "latin_name": name}} if name else printed
 
 
-def parse_english_title(text: str) -> str:
+def parse_job_title(text: str, field_name: str = "title", *, is_printed: bool = True) -> str:
     """Return a job title on one line, or "" if none was entered. Raises `ValidationError`."""
     title = " ".join(text.split())
-    if title and (error := check_text(title, _MAX_PRINTED_TEXT) or check_printable(title)):
-        raise ValidationError([FieldError("english_title", error)])
+    if title and (error := check_text(title, _MAX_PRINTED_TEXT) or (is_printed and check_printable(title))):
+        raise ValidationError([FieldError(field_name, error)])
     return title
+
+
+def parse_english_title(text: str) -> str:
+    """Return `parse_job_title` for the ``english_title`` field."""
+    return parse_job_title(text, "english_title")
 
 
 def add_english_title(
@@ -220,13 +230,13 @@ def add_english_title(
 
     If *entered* is blank, an earlier translation of the same title is used. Raises `ValidationError`.
     """
-    titles = list((printed or {}).get("signer", {}).get("title", {}).values())
-    if not printed or len(titles) != 1 or not {"ja", "en"} <= set(view.subject):
+    titles = (printed or {}).get("signer", {}).get("title", {})
+    if not printed or not titles or not {"ja", "en"} <= set(view.subject):
         return printed
-    english = parse_english_title(entered) or get_last_english_title(
-        session, view.letter_id, member_id, titles[0]
-    )
-    signer = {**printed["signer"], "title": {"ja": titles[0], "en": english}}
+    original, english = get_localized_text(titles, "ja"), parse_english_title(entered)
+    if not english and len(titles) == 1:
+        english = get_last_english_title(session, view.letter_id, member_id, original)
+    signer = {**printed["signer"], "title": {"ja": original, "en": english}}
     return {**printed, "signer": signer} if english else printed
 
 

@@ -16,19 +16,34 @@ from portal.signoffs.consents import fit_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import APPROVALS, Round, Signoff
 from portal.signoffs.receipts.document import get_printed_person
+from portal.signoffs.requests.models import LETTERS
 from portal.signoffs.rounds.queries import get_revision_by_digest
 
 
 @db.prepared_query
-def _query_newest_first(letter_id: str, member_id: str) -> sa.Executable:
-    query = sa.select(Signoff, Round.number.label("round_number")).join(Round, Signoff.round_id == Round.id)
-    query = query.where(Round.letter_id == letter_id, Signoff.member_id == member_id)
-    return query.order_by(Round.number.desc(), Signoff.sequence.desc())
+def _query_case_signoffs(letter_id: str, member_id: str) -> sa.Executable:
+    """Select the member's sign-offs in the letter's case, each letter's newest first."""
+    campaign_id = sa.select(LETTERS.c.campaign_id).where(LETTERS.c.id == letter_id).correlate(None)
+    return (
+        sa.select(Signoff, Round.number.label("round_number"), Round.letter_id)
+        .join(Round, Signoff.round_id == Round.id)
+        .join(LETTERS, LETTERS.c.id == Round.letter_id)
+        .where(LETTERS.c.campaign_id == campaign_id.scalar_subquery(), Signoff.member_id == member_id)
+        .order_by(Round.number.desc(), Signoff.sequence.desc())
+    )
+
+
+def _list_signatures(session: Session, letter_id: str, member_id: str) -> list[sa.Row[Any]]:
+    """Return the member's signatures in the letter's case that were not voided, newest first."""
+    rows = _query_case_signoffs(session, letter_id, member_id)
+    voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
+    signatures = (row for row in rows if row.consents and row.id not in voided)
+    return sorted(signatures, key=lambda row: row.at, reverse=True)
 
 
 def list_round_signoffs(session: Session, view: RoundView, member_id: str) -> tuple[SignoffView, ...]:
     """Return the member's sign-offs in one round, oldest first."""
-    rows = _query_newest_first(session, view.letter_id, member_id)
+    rows = _query_case_signoffs(session, view.letter_id, member_id)
     return tally.to_signoff_views(session, (row for row in reversed(rows) if row.round_id == view.id))
 
 
@@ -38,8 +53,8 @@ def find_last_approved_revision(
     """Return the id of the last revision that the member approved, before *round_number* if given."""
     rows = [
         row
-        for row in _query_newest_first(session, letter_id, member_id)
-        if round_number is None or row.round_number < round_number
+        for row in _query_case_signoffs(session, letter_id, member_id)
+        if row.letter_id == letter_id and (round_number is None or row.round_number < round_number)
     ]
     voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
     approval = next((row for row in rows if row.decision in APPROVALS and row.id not in voided), None)
@@ -61,22 +76,28 @@ def get_earlier_consents(session: Session, view: RoundView, member_id: str) -> M
 
 
 def get_last_latin_name(session: Session, letter_id: str, member_id: str, signer: str) -> str:
-    """Return the name in Latin script that *signer* gave when last signing the letter, or ""."""
+    """Return the name in Latin script that *signer* last gave in the letter's case, or ""."""
     signers = (
-        row.act.get("printed", {}).get("signer") for row in _query_newest_first(session, letter_id, member_id)
+        row.act.get("printed", {}).get("signer") for row in _list_signatures(session, letter_id, member_id)
     )
     return next((entry.get("latin_name", "") for entry in signers if entry and entry["name"] == signer), "")
 
 
 def get_last_english_title(session: Session, letter_id: str, member_id: str, title: str) -> str:
-    """Return the English that the member last gave for a Japanese job *title* on the letter, or ""."""
-    rows = _query_newest_first(session, letter_id, member_id)
+    """Return the English that the member last gave for a Japanese job *title* in the case, or ""."""
+    rows = _list_signatures(session, letter_id, member_id)
     titles = (row.act.get("printed", {}).get("signer", {}).get("title", {}) for row in rows)
     return next((entry.get("en", "") for entry in titles if entry.get("ja") == title), "")
 
 
 def get_last_printed_person(session: Session, letter_id: str, member_id: str) -> dict[str, str]:
-    """Return `get_printed_person` for the member's last signature of the letter that was not voided."""
-    rows = _query_newest_first(session, letter_id, member_id)
-    voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
-    return next((get_printed_person(row.act) for row in rows if row.consents and row.id not in voided), {})
+    """Return `get_printed_person` for the member's last signature in the case that named a signer."""
+    documents = (row.act for row in _list_signatures(session, letter_id, member_id))
+    named = (item for item in documents if "signer" in item.get("printed", {}) or item.get("recorded"))
+    return next(map(get_printed_person, named), {})
+
+
+def get_last_job_title(session: Session, letter_id: str, member_id: str, person_id: str | None) -> str:
+    """Return the job title that a person last entered when signing in the letter's case, or ""."""
+    rows = (row for row in _list_signatures(session, letter_id, member_id) if row.person_id == person_id)
+    return next((row.act["job_title"] for row in rows if "job_title" in row.act), "")

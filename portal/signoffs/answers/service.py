@@ -27,6 +27,8 @@ from portal.signoffs.answers.entry import (
     add_english_title,
     add_latin_name,
     confirm_entry,
+    may_print_signer,
+    parse_job_title,
     parse_printed_person,
 )
 from portal.signoffs.answers.narrowing import narrow_signoff_rows
@@ -94,6 +96,7 @@ class NewSignoff:
     evidence: Mapping[str, Any] = field(default_factory=dict)
     is_confirmed: bool = False
     company_name: str | None = ""
+    job_title: str = ""
 
 
 def submit_signoff(
@@ -112,6 +115,7 @@ def submit_signoff(
     english_title: str = "",
     printed_person: Mapping[str, str] | None = None,
     company_name: str | None = None,
+    job_title: str = "",
 ) -> ReceiptView:
     """Record the member's sign-off, superseding any earlier one, and return the receipt.
 
@@ -122,7 +126,8 @@ def submit_signoff(
     prints no signer or logo for the member, unless that is a joint issuer. *latin_name* is the signer's name
     in Latin script; None keeps the one that the signer gave before. *printed_person* is printed instead of
     the signer: see `parse_printed_person`. *company_name* is the displayed `digest_name`; None means the
-    current name, and "" leaves a corrected name to be confirmed separately.
+    current name, and "" leaves a corrected name to be confirmed separately. *job_title* is recorded with an
+    approval; without it, the letter prints the account's.
 
     Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
     or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
@@ -156,7 +161,9 @@ def submit_signoff(
     prepared = preparation.check_two_person_rule(
         session, act, round_id=round_id, member_id=line.member_id, shown=shown, says=content
     )
-    printed = confirm_entry(session, act, view.frame, entry, parsed_consents, authority)
+    is_printed = may_print_signer(view.frame, line.member_id, naming)
+    job_title = parse_job_title(job_title, is_printed=is_printed and not other) if parsed_consents else ""
+    printed = confirm_entry(session, act, view.frame, entry, parsed_consents, authority, title=job_title)
     printed = add_latin_name(session, view, line.member_id, printed, latin_name)
     printed = add_english_title(session, view, line.member_id, printed, english_title)
     new = NewSignoff(
@@ -172,6 +179,7 @@ def submit_signoff(
         evidence={"prepared": prepared, "printed": {**(printed or {}), **other} or None},
         is_confirmed=True,
         company_name=company_name,
+        job_title=job_title,
     )
     return record_signoff(session, act, new)
 
@@ -468,6 +476,8 @@ def build_signoff_row(
         document["merged_into"] = act.member_id  # The member whose authority the evidence records.
     if line.kind == SUPPORTER_KIND:
         document["supporter"] = True
+    if new.job_title:
+        document["job_title"] = new.job_title
     return {
         "id": signoff_id,
         "round_id": view.id,

@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.i18n.messages import LazyMessage
+from portal.core.i18n.messages import LazyMessage, get_localized_text
 from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
@@ -23,7 +23,13 @@ from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.company_names import digest_name, find_name_to_confirm, format_name
 from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry, wants_latin_name
-from portal.signoffs.answers.history import get_earlier_consents, get_last_latin_name, get_last_printed_person
+from portal.signoffs.answers.history import (
+    get_earlier_consents,
+    get_last_english_title,
+    get_last_job_title,
+    get_last_latin_name,
+    get_last_printed_person,
+)
 from portal.signoffs.answers.preparation import (
     PreparedAnswerView,
     get_latest_prepared_answer,
@@ -53,7 +59,7 @@ class CompanyData:
     """What only a signed-in user of the company may see.
 
     ``listed`` counts the submission's works by listing choice. ``behalf`` is the coalition paragraph.
-    ``latin_name`` is the one that the user gave when last signing this letter. ``marked`` holds the titles
+    ``latin_name`` is the one that the user last gave in the case. ``marked`` holds the titles
     of the works that the annex would count as appearing in a published list. ``printed_person`` comes from
     `get_last_printed_person`.
     """
@@ -71,6 +77,8 @@ class CompanyData:
     printed_person: Mapping[str, str] | None = None
     counts: Mapping[works.WorkListing, int] = field(default_factory=dict)
     """The number of submitted works by their own consent."""
+    job_title: str = ""
+    english_title: str = ""
 
 
 @dataclass(frozen=True)
@@ -127,6 +135,11 @@ class SigningPage:
         """Whether the signer can give their name in Latin script as well."""
         return wants_latin_name(self.entry.signer, self.document.languages)
 
+    @property
+    def offers_english_title(self) -> bool:
+        """Whether the signer can give their job title in English as well."""
+        return self.offers_latin_name and {"ja", "en"} <= set(self.document.languages)
+
 
 def may_have_signed(view: RoundView, *, is_supporter: bool) -> bool:
     """Return True if a company could have signed an earlier text. This reveals nothing about its answers."""
@@ -160,11 +173,13 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     latest = None if is_open else service.find_letter_ballot(session, act, letter_id=view.letter_id)
     order = view.frame["order"]
     may_answer = act.may(Permission.signoff_place) or act.may(Permission.answer_prepare)
+    request = requests.list_requests(session, act, round_id=view.id).get(line.member_id)
+    job_title, english_title = _suggest_titles(session, act, view, line.member_id, request)
     return SigningPage(
         round=view,
         line=line,
         document=document,
-        request=requests.list_requests(session, act, round_id=view.id).get(line.member_id),
+        request=request,
         since=context.since,
         entry=entry,
         mentions=get_mention_notice(
@@ -182,6 +197,8 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             context=context,
             position=describe_list_position(line, order) if is_sortable(line, order) else None,
             behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),
+            job_title=job_title,
+            english_title=english_title,
             latin_name=get_last_latin_name(session, view.letter_id, line.member_id, entry.signer),
             printed_person=get_last_printed_person(session, view.letter_id, line.member_id),
             marked=list_marked_titles(session, view, submission) if submission and is_open else (),
@@ -189,6 +206,22 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
         asks_name=bool(ballot.acts and find_name_to_confirm(session, view, line.member_id)),
     )
+
+
+def _suggest_titles(
+    session: Session, act: Actor, view: RoundView, member_id: str, request: SignatureRequestView | None
+) -> tuple[str, str]:
+    """Return the reader's job title and any translation: their last in the case, or else one on record."""
+    seats = members.list_active_seats(session, member_id)
+    account = next((dict(seat.title) for seat in seats if seat.person_id == act.person_id), {})
+    requested = request.title if request and (act.grant or request.name == act.person_name) else ""
+    title = (
+        get_last_job_title(session, view.letter_id, member_id, act.person_id)
+        or requested
+        or get_localized_text(account, "ja" if "ja" in view.subject else "en")
+    )
+    english = account.get("en", "") if title == account.get("ja") else ""
+    return title, get_last_english_title(session, view.letter_id, member_id, title) or english
 
 
 def load_supplement_page(session: Session, act: Actor, page: SigningPage) -> SigningPage | None:

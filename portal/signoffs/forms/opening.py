@@ -77,7 +77,8 @@ class RoundTermsForm(Form):
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
     )
     visibility = RadioField(
-        _l("What members see about each other before the letter is issued"),
+        _l("Who else has signed?"),
+        description=_l("What members see about each other before the letter is issued"),
         choices=[
             (Visibility.nothing.value, _l("No information")),
             (Visibility.counts.value, _l("Number of signatures")),
@@ -120,7 +121,7 @@ class RoundTermsForm(Form):
     @property
     def has_advanced_terms(self) -> bool:
         """Whether a term that pages put under "Advanced" differs from its default."""
-        fields = self.abstentions, self.reservations, self.visibility, self.officers_needed
+        fields = self.abstentions, self.reservations, self.officers_needed
         return any(term.data != term.default for term in fields)
 
     @property

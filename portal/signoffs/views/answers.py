@@ -57,6 +57,7 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.schedule.earlier_lists import copy_for_signing
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
+from portal.signoffs.views.receipts import redirect_to_thanks
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
@@ -151,8 +152,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
     except PortalError as error:
         return _render_unrecorded(act, round_id, form, error)
     unsent_answers.discard_answer(act.member_id)
-    message = msg("Your answer has been recorded. This is your receipt.")
-    return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
+    return redirect_to_thanks(receipt.signoff.id)
 
 
 def _reuse_list(act: Actor, round_id: str, form: SignoffForm) -> None:
@@ -199,13 +199,7 @@ def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturn
     _prepare_form(page, form)
     form.earlier.data = digest_earlier(previous)  # Only now: `_prepare_form` fills in what was unseen.
     unsent_answers.save_answer(page, form)  # "View list" opens a tab that leads back to the signing page.
-    return render_template(
-        "signoffs/sign_confirm.html",
-        page=page,
-        form=form,
-        narrowed=narrowed,
-        asks_title=current_actor().grant is not None,
-    )
+    return render_template("signoffs/sign_confirm.html", page=page, form=form, narrowed=narrowed)
 
 
 @apply_posted_language()
@@ -254,7 +248,6 @@ def render_signing_page(
         code=language,
         is_edited=is_edited,
         is_paused=is_paused,
-        asks_title=own is None or act.grant is not None,
         delegates=own is not None and can_delegate(act, page.round),
         **link,
     )
@@ -272,10 +265,14 @@ def _preselect(page: SigningPage, form: SignoffForm) -> None:
 
 
 def _prefill_title(page: SigningPage, form: SignoffForm) -> None:
-    """Require the job title and, once a code has been entered, offer the one that the request holds."""
-    form.require_title()
-    if page.own and page.request and not (form.title.data or "").strip():
-        form.title.data = page.request.title
+    """Offer an identified signer's job title. Require one if it is printed or is the basis of authority."""
+    own = page.own
+    if own is None or current_actor().grant or page.entry.signer:
+        form.require_title()
+    if own and not (form.title.data or "").strip():
+        form.title.data = own.job_title
+    if own and not form.english_title.data and form.title.data == own.job_title:
+        form.english_title.data = own.english_title
 
 
 def _prepare_form(page: SigningPage, form: SignoffForm) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from flask import Response, render_template
+from flask import Response, flash, get_flashed_messages, redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -24,6 +24,15 @@ from portal.works import service as works
 bp.add_app_template_global(format_printed_person)
 
 
+def redirect_to_thanks(signoff_id: str) -> ResponseReturnValue:
+    """Redirect to a new answer's receipt, which opens once as a thank-you.
+
+    The message's category marks the answer as new, because clients read its id from the end of the URL.
+    """
+    flash(msg("Your answer has been recorded.").render(current_language()), signoff_id)
+    return redirect(url_for("signoffs.receipt", signoff_id=signoff_id), 303)
+
+
 @route(bp, "/signoffs/<signoff_id>", Permission.signoff_read)
 def receipt(signoff_id: str) -> ResponseReturnValue:
     """Show a sign-off's receipt."""
@@ -37,6 +46,7 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
         round=round_,
         proof=proof,
         act=act,
+        is_new=bool(get_flashed_messages(category_filter=[signoff_id])),
         listed=db.fetch(works.count_works_by_consent, view.signoff.submission_id)
         if view.signoff.submission_id
         else {},

@@ -94,7 +94,10 @@ def test_same_signer_reuses_list_with_its_restrictions_in_three_submissions(site
     assert "Use the list that your company sent on" in page.text
     assert ("choices limit this list" in page.text) == (listing != "public")
     for _ in range(2):  # A repeated form copies nothing again.
-        assert "This is your receipt." in page.press("Confirm and sign", works_choice=site.earlier.id).text
+        assert (
+            "Your answer has been recorded."
+            in page.press("Confirm and sign", works_choice=site.earlier.id).text
+        )
     assert list_signed_works(site) == {"Moon": listing, "Secret Sequel": "withheld"}
     assert db.fetch(works.get_latest_submission, **scope(site)).number == 1
 
@@ -153,7 +156,7 @@ def test_signing_without_list_is_chosen_once(site):
     page.press("Confirm and sign", works_choice="none")
     assert get_answer(site).works == 0
     receipt = reach_choice(site).text
-    assert "This is your receipt." in receipt
+    assert "Your answer has been recorded." in receipt
     assert "Request emailed" not in receipt  # It reached only the test inbox.
 
 

@@ -176,7 +176,7 @@ def test_ballot_shows_other_members_only_publicly_named_approvers(site):
     ("visibility", "expected"),
     [
         ("nothing", "Other members cannot see your answer or how many members have answered."),
-        ("counts", "have yet to answer. No names are shown"),
+        ("counts", "have signed. No names are shown"),
         ("names", "name only if you sign and agree to be named publicly"),
     ],
 )

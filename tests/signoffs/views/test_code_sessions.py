@@ -17,7 +17,7 @@ from tests.support.scenarios.voting_site import open_vote
 from tests.support.sessions import restore_step_up
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
-RECEIPT, OTHER = "This is your receipt.", "director@company.example"
+RECEIPT, OTHER = "Your answer has been recorded.", "director@company.example"
 
 
 def request_second_signer(site, round_id, member=1):

@@ -19,7 +19,7 @@ from tests.support.scenarios.link_signer import get_answer, read_secrets, reques
 from tests.support.scenarios.voting_site import SIGN, open_vote
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
-RECEIPT = "This is your receipt."
+RECEIPT = "Your answer has been recorded."
 
 
 def submit_list(site, round_id):

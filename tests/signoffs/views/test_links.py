@@ -39,7 +39,7 @@ def test_signing_by_link_keeps_answer_after_wrong_code_and_ends_at_receipt(site,
     assert get_answer(site, round_id) is None
     assert read_defaults(signer.confirm(error_page.text, do="change").text)["naming"] == "unnamed"
     receipt = signer.confirm(error_page.text)
-    assert "This is your receipt." in receipt.text
+    assert "Your answer has been recorded." in receipt.text
     assert "General Counsel" in receipt.text
     assert get_answer(site, round_id).consents.as_json() == {
         "text": True,
@@ -107,7 +107,7 @@ def test_a_signer_uploads_works_and_signs_with_one_code(site, round_id):
     page = signer.confirm(signer.start(task="works", title=""))
     page = signer.send(page, f"{vote}/works", file=(io.BytesIO(b"Title\nMoon\nSun"), "works.csv"))
     page = signer.send(page, f"{vote}/works/confirm")
-    assert "This is your receipt." in signer.send(page, f"{vote}/sign", title="Counsel").text
+    assert "Your answer has been recorded." in signer.send(page, f"{vote}/sign", title="Counsel").text
     assert get_answer(site, round_id).works == 2
     assert len(read_secrets("signoffs/code")) == 1
 
@@ -129,7 +129,7 @@ def test_signer_delegates_works_list_and_forwards_signature_request(site, round_
     assert revoked.status_code == 404
     assert "Ask the association to send you a new link." in revoked.text
     successor = Signer(site, "ceo@company.example")
-    assert "This is your receipt." in successor.confirm(successor.start()).text
+    assert "Your answer has been recorded." in successor.confirm(successor.start()).text
 
 
 @pytest.mark.integration

@@ -20,7 +20,7 @@ from tests.support.sessions import ensure_authenticator, restore_step_up
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 pytestmark = pytest.mark.integration
-RECEIPT = "This is your receipt."
+RECEIPT = "Your answer has been recorded."
 
 
 def ask_for_code(site, email=EMAIL, path="/sign-in"):

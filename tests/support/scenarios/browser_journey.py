@@ -129,7 +129,7 @@ class Journey:
         if without_list:
             member.tick("Sign without a works list")
             member.press("Confirm and sign")
-        member.see("Your answer has been recorded. This is your receipt.")
+        member.see("Your answer has been recorded.")
         return member.take_counts()
 
     def countersign(self, officer, *, subject="", mistype=False):
