@@ -61,6 +61,7 @@ __all__ = [
     "PassageChanged",
     "ProposalState",
     "ProposalView",
+    "accept_file_proposals",
     "accept_proposal",
     "adapt_proposal",
     "create_proposals",
@@ -215,16 +216,61 @@ def accept_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
     """
     require_permission(act, Permission.proposal_decide)
     row, letter = _lock_open_proposal(session, act, proposal_id)
-    change, published, working = _load_texts(session, act, letter, row)
-    rebased = rebase_change(change, published, working)
-    if rebased is None:
-        raise _make_conflict(change, published, working)
-    rebased = _keep_proposed_order(session, row, rebased, working)
-    _save_working_text(session, act, letter, row.language, apply_changes(working, [rebased]))
-    _record_decision(
-        session, act, row, ProposalState.accepted, "", accepted_text=get_source_after_change(working, rebased)
-    )
+    if not _accept_applicable(session, act, letter, [row]):
+        raise _make_conflict(*_load_texts(session, act, letter, row))
     _notify_decision(session, act, row, letter)
+
+
+def accept_file_proposals(session: Session, act: Actor, *, proposal_id: str) -> int:
+    """Accept the open proposals that were uploaded together with this one, and email their author once.
+
+    Return the number that stay open, because they are held for counsel or their words have been edited.
+    """
+    require_permission(act, Permission.proposal_decide)
+    first, letter = lock_contribution(session, act, Proposal, proposal_id)
+    service.require_not_abandoned(letter)
+    query = sa.select(Proposal).filter_by(
+        revision_id=first.revision_id,
+        member_id=first.member_id,
+        written_at=first.written_at,
+        source=first.source,
+        state=ProposalState.open,
+    )
+    rows = session.scalars(query.order_by(Proposal.id)).all()
+    held = load_uncleared_holds(session, [row.id for row in rows])
+    accepted: list[Proposal] = []
+    for language in letter.languages:
+        if ready := [row for row in rows if row.language == language and row.id not in held]:
+            accepted += _accept_applicable(session, act, letter, ready)
+    if accepted:
+        _notify_decision(session, act, accepted[0], letter, count=len(accepted))
+    return len(rows) - len(accepted)
+
+
+def _accept_applicable(
+    session: Session, act: Actor, letter: LetterView, rows: Sequence[Proposal]
+) -> list[Proposal]:
+    """Accept and return those of *rows* that still apply. All must be for one revision and language.
+
+    They are applied in one step, because one may rewrite or delete the paragraph that locates another.
+    """
+    _change, published, working = _load_texts(session, act, letter, rows[0])
+    changes = {
+        row: _keep_proposed_order(session, row, rebased, working)
+        for row in rows
+        if (rebased := rebase_change(change_from_json(row.change), published, working))
+    }
+    if not changes:
+        return []
+    try:
+        text = apply_changes(working, list(changes.values()))
+    except EditConflict:
+        return []
+    _save_working_text(session, act, letter, rows[0].language, text)
+    for row, change in changes.items():
+        accepted_text = get_source_after_change(working, change)
+        _record_decision(session, act, row, ProposalState.accepted, "", accepted_text=accepted_text)
+    return list(changes)
 
 
 def _keep_proposed_order(
@@ -317,10 +363,12 @@ def _record_decision(
     log.append(session, act, f"drafting:proposal:{state.value}", row.id, payload)
 
 
-def _notify_decision(session: Session, act: Actor, row: Proposal, letter: LetterView) -> None:
+def _notify_decision(
+    session: Session, act: Actor, row: Proposal, letter: LetterView, *, count: int = 1
+) -> None:
     reader_id = row.member_id if row.audience is Audience.staff else None
     require_shareable(session, letter.campaign_id, "reason", row.answer, reader_id)
-    context = {"outcome": row.state.value, "reason": row.answer}
+    context = {"outcome": row.state.value, "reason": row.answer, "count": count}
     notify_author(
         session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context
     )

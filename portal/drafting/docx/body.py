@@ -11,6 +11,7 @@ from lxml.builder import ElementMaker
 
 from portal.drafting.docx.drawings import build_drawing
 from portal.drafting.docx.formatting import NUMBER_FORMATS
+from portal.drafting.docx.inside_address import ADDRESS_STYLE, get_address_bookmark
 from portal.drafting.docx.structure import (
     APPENDIX_STYLE,
     HEADING_LEVEL,
@@ -80,8 +81,10 @@ class DocxBody:
         self._demand_lists: dict[str, int] = {}
         self._numbering = Numbering()
 
-    def add_text(self, document: Document, language: str, *, numbered: bool = False) -> None:
-        """Append one language of *document*, with section and paragraph numbers if *numbered*."""
+    def add_text(
+        self, document: Document, language: str, *, numbered: bool = False, address: str = ""
+    ) -> None:
+        """Append *address* and one language of *document*, with paragraph numbers if *numbered*."""
         head, sections = split_head(document.sections[language])
         self._numbering = number_text(sections, language) if numbered else Numbering()
         counted_ids = _list_counted_sections(split_at_signature(sections)[0]) if numbered else frozenset()
@@ -90,6 +93,8 @@ class DocxBody:
             self._lists.append(_build_outline_definition(outline_id, self._numbering))
         if (language, ("", "guide")) in self._passages:
             self.root.append(self._paragraph(language, ("", "guide")))
+        if address:
+            self.root.append(self._inside_address(address, language))
         self.root.extend(self._paragraph(language, (sections[0].id, block.id)) for block in head)
         self.root.append(self._paragraph(language, ("", "")))
         for section in sections:
@@ -110,6 +115,17 @@ class DocxBody:
                     self.root.extend(
                         self._prose(language, (section.id, block.id), outline_id) for block in blocks
                     )
+
+    def _inside_address(self, text: str, language: str) -> Any:
+        bookmark_id = str(next(self._marks))
+        return w.p(
+            _build_style(ADDRESS_STYLE),
+            set_attributes(
+                w.bookmarkStart(), id=bookmark_id, name=f"{get_address_bookmark(text)}_{bookmark_id}"
+            ),
+            build_text_run(text, language),
+            set_attributes(w.bookmarkEnd(), id=bookmark_id),
+        )
 
     def _prose(self, language: str, place: PassageLocation, outline_id: int) -> Any:
         """Return a block outside lists and tables, with its paragraph number if it has one."""

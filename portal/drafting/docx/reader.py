@@ -23,6 +23,7 @@ from portal.drafting.docx.char_stream import (
     parse_change_author,
 )
 from portal.drafting.docx.formatting import WordFormatting
+from portal.drafting.docx.inside_address import remove_inside_addresses
 from portal.drafting.docx.package import DocxParts, make_file_error
 from portal.drafting.docx.structure import (
     DIGEST_NAME,
@@ -130,6 +131,8 @@ def read_char_stream(
         raise make_file_error(msg("The file contains too much text for a letter.")) from error
     if sum(char.ends is not None for char in stream) > MAX_PARAGRAPHS:
         raise make_file_error(msg("The file contains too much text for a letter."))
+    stream, edited_addresses = remove_inside_addresses(stream)
+    reader.loose.extend(edited_addresses)
     return stream, reader
 
 

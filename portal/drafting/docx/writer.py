@@ -18,6 +18,7 @@ from lxml.builder import ElementMaker
 
 from portal.core.i18n.messages import msg
 from portal.drafting.docx.body import LOCALES, DocxBody, build_text_run, build_val_element, set_attributes, w
+from portal.drafting.docx.inside_address import format_inside_address
 from portal.drafting.docx.structure import (
     CONTENT_TYPES,
     CUSTOM,
@@ -45,7 +46,7 @@ _CUSTOM_PROPERTY_FMTID: Final = "{D5CDD505-2E9C-101B-9397-08002B2CF9AE}"
 class DocxMetadata:
     """The file's metadata: letter number, revision number and publication time.
 
-    Both numbers are 0 for a draft that is not a revision and will not be imported again.
+    ``revision`` is 0 for an unpublished draft, and ``letter`` is 0 for a document that is not a letter.
     """
 
     letter: int
@@ -59,6 +60,7 @@ def write_docx(
     *,
     numbered: bool = False,
     images: Mapping[str, bytes] | None = None,
+    addressee: Mapping[str, Any] | None = None,
 ) -> bytes:
     """Return the revision as a .docx file, with its languages in sequence, each with its own header.
 
@@ -70,7 +72,9 @@ def write_docx(
         docx_passages = tuple(passage for passage in docx_passages if passage.kind is not PassageKind.guide)
     body = DocxBody(docx_passages)
     for number, language in enumerate(document.languages, 1):
-        body.add_text(document, language, numbered=numbered)
+        body.add_text(
+            document, language, numbered=numbered, address=format_inside_address(addressee or {}, language)
+        )
         body.end_part(number, last=number == len(document.languages))
     headers = {
         f"word/header{number}.xml": _build_header(document.subject[language], language, about.revision)

@@ -40,6 +40,7 @@ class Loss(StrEnum):
     columns = auto()
     side_by_side = auto()
     preamble = auto()
+    recipient = "recipient"
     header = auto()
     line_breaks = auto()
     list_labels = auto()
@@ -94,6 +95,7 @@ LOSS_MESSAGES: Final[Mapping[Loss, LazyMessage]] = {
         "These lines were taken out of the text. The date, sender, recipients, signature and signatories "
         "are printed from the letter’s details instead."
     ),
+    Loss.recipient: msg("A change to the recipient was not imported. Staff can make it in Letter settings."),
     Loss.header: msg("Headers and footers were removed."),
     Loss.line_breaks: msg(
         "Lines and words that were split at the margin were rejoined. Check the paragraphs."

@@ -70,11 +70,23 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         revision=revision,
         items=page.rows,
         table=table.with_page(page),
+        uploads=_group_by_upload(items)
+        if act.may(Permission.proposal_decide) and not letter.abandoned_at
+        else (),
         has_items=bool(items),
         return_path=request.full_path.rstrip("?"),
         titles=passages.get_passage_titles(revision.document, current_language()),
         rules=db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id),
     )
+
+
+def _group_by_upload(items: Sequence[DiscussionItem]) -> list[list[ProposalView]]:
+    """Return the open proposals of each Word file that has several."""
+    uploads: dict[object, list[ProposalView]] = {}
+    for item in items:
+        if isinstance(item, ProposalView) and item.is_open and item.source:
+            uploads.setdefault((item.author.member_id, item.written_at, item.source), []).append(item)
+    return [upload for upload in uploads.values() if len(upload) > 1]
 
 
 def _index_passages(revision: RevisionView) -> dict[tuple[str, str], int]:
@@ -228,7 +240,20 @@ def decline(proposal_id: str) -> ResponseReturnValue:
 
 @route(bp, "/proposals/<proposal_id>/accept", Permission.proposal_decide, methods=("POST",))
 def accept(proposal_id: str) -> ResponseReturnValue:
-    """Accept a proposal as written. If the passage has changed since, show both texts instead."""
+    """Accept a proposal as written. If the passage has changed since, show both texts instead.
+
+    With ``whole_file``, accept every proposal from the same Word file that still applies.
+    """
+    if "whole_file" in request.form:
+        left = db.run(proposals.accept_file_proposals, current_actor(), proposal_id=proposal_id)
+        return _redirect_back(
+            msg(
+                "Proposals from this file that need a separate decision: %(n)s. Any others were accepted.",
+                n=left,
+            )
+            if left
+            else _describe_acceptance(proposal_id)
+        )
     try:
         db.run(proposals.accept_proposal, current_actor(), proposal_id=proposal_id)
     except PassageChanged as error:

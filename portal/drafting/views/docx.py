@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import Final
+from typing import Any, Final
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -14,19 +15,21 @@ from wtforms import FileField, HiddenField
 from wtforms.validators import Length, Regexp
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
+from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.discussion.passages import get_language_text, get_passage
 from portal.drafting.docx import importer, package, reader, writer
 from portal.drafting.docx.accepted_text import ImportedChange
 from portal.drafting.docx.reader import DocxImportResult
 from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
 from portal.drafting.forms.imports import get_upload_store
-from portal.drafting.service import RevisionView
-from portal.drafting.text.document import list_body_images
+from portal.drafting.service import LetterView, RevisionView
+from portal.drafting.text.document import Document, list_body_images
 from portal.drafting.text.edits import diff_change, get_block
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.redline import DiffKind, DiffPiece
@@ -79,15 +82,34 @@ def word_file(revision_id: str) -> ResponseReturnValue:
     act = current_actor()
     revision = db.read(service.get_revision, act, revision_id=revision_id)
     letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
-    metadata = DocxMetadata(letter.number, revision.number, revision.published_at)
+    return send_word_file(letter, revision)
+
+
+def send_word_file(
+    letter: LetterView, text: RevisionView | Document, addressee: Mapping[str, Any] | None = None
+) -> ResponseReturnValue:
+    """Send a revision or an unpublished text, to *addressee* or the current one. The caller checks access."""
+    if isinstance(text, RevisionView):
+        document, metadata = text.document, DocxMetadata(letter.number, text.number, text.published_at)
+    else:
+        document, metadata = text, DocxMetadata(letter.number, 0, current_actor().at)
     files = current_installation().files
-    body_images = list_body_images(chain(*revision.document.sections.values()))
-    images = {body_image.file: files.get(body_image.file) for body_image in body_images}
+    body_images = list_body_images(chain(*document.sections.values()))
     data = writer.write_docx(
-        revision.document, metadata, numbered=is_letter_numbered(letter.id), images=images
+        document,
+        metadata,
+        numbered=is_letter_numbered(letter.id),
+        images={body_image.file: files.get(body_image.file) for body_image in body_images},
+        addressee=addressee or _load_addressee(letter),
     )
-    subject = re.sub(r"[^\w ]+", "", revision.document.subject[revision.document.prevails])[:60].strip()
-    return make_download_response(data, f"{subject} ({revision.number}).docx", MIMETYPE)
+    subject = re.sub(r"[^\w ]+", "", document.subject[document.prevails])[:60].strip()
+    return make_download_response(data, f"{subject} ({metadata.revision or 'draft'}).docx", MIMETYPE)
+
+
+def _load_addressee(letter: LetterView) -> dict[str, Any]:
+    addressee = db.fetch(campaigns.load_campaign, letter.campaign_id).addressee
+    agent = (letter.brief.get("addressee") or {}).get("agent")
+    return {**addressee, "address": format_address_with_agent(addressee.get("address") or {}, agent)}
 
 
 # --- Import ---

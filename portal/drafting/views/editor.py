@@ -39,6 +39,7 @@ from portal.drafting.text.inline import escape_inline, to_plain_text
 from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.text.validation import check_block_text
 from portal.drafting.views.base import bp
+from portal.drafting.views.docx import send_word_file
 from portal.drafting.views.wizard import is_autosave_request
 from portal.drafting.working_copy import StaleTextError, WorkingCopyText
 from portal.web.access import route
@@ -70,9 +71,9 @@ def edit(letter_id: str) -> ResponseReturnValue:
     form = build_edit_form(view.languages)()
     context: dict[str, Any] = {}
     if request.method == "GET":
-        for text in db.read(working_copy.get_working_copy, act, letter_id=letter_id).values():
-            _set_base_version(form, text)
-        context = {"problems": _find_publish_errors(letter_id), "notices": list_import_notices(view)}
+        context = _load_into_form(view, form)
+        if request.args.get("as") == "docx" and not context["problems"]:
+            return send_word_file(view, db.read(working_copy.parse_working_copy, act, letter_id=letter_id))
     elif "preview" in request.form:
         context["preview"] = {
             code: _build_preview(form[f"text_{code}"].data or "") for code in view.languages
@@ -137,6 +138,12 @@ def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
         ),
         versions={code: form[f"version_{code}"].data for code in view.languages},
     )
+
+
+def _load_into_form(view: LetterView, form: Any) -> dict[str, Any]:
+    for text in db.read(working_copy.get_working_copy, current_actor(), letter_id=view.id).values():
+        _set_base_version(form, text)
+    return {"problems": _find_publish_errors(view.id), "notices": list_import_notices(view)}
 
 
 def _import_into_form(view: LetterView, form: Any) -> dict[str, Any]:

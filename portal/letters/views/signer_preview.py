@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -13,6 +14,7 @@ from portal.core.i18n.dates import DateStyle
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.drafting.views.docx import send_word_file
 from portal.letters.issuance.approval import DraftTerms, build_approval_details, build_draft_terms
 from portal.letters.issuance.preview import render_signer_preview
 from portal.letters.signer_summary import (
@@ -82,7 +84,12 @@ def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
 
 
 def _send_preview(act: Actor, view: RoundView | DraftTerms) -> ResponseReturnValue:
+    """Send the PDF or, with ``?as=docx``, the text and its recipient as a Word file."""
     revision = db.fetch(drafting.load_revision, view.revision_id)
+    if request.args.get("as") == "docx":
+        return send_word_file(
+            db.fetch(drafting.load_letter, revision.letter_id), revision, view.frame["addressee"]
+        )
     installation = current_installation()
     zone = db.fetch(members.get_time_zone, installation.settings)
     roll = (

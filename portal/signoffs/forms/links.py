@@ -112,11 +112,13 @@ _EXCERPT_LENGTH: Final = 60
 _TASKS: Final = frozenset(
     {LinkTask.comment, LinkTask.works, LinkTask.matches, LinkTask.evidence, LinkTask.delegate}
 )
-_PASSAGE_PATH: Final = re.compile(r"/revisions/\w+/passages/[\w-]+/[\w-]+(\?propose=[\w-]+)?", re.ASCII)
+_PASSAGE_PATH: Final = re.compile(
+    r"/revisions/\w+/(word|passages/[\w-]+/[\w-]+(\?propose=[\w-]+)?)", re.ASCII
+)
 
 
 def clean_passage_path(path: str | None) -> str:
-    """Return *path* if it is that of a passage's page, and therefore safe to redirect to, or else ""."""
+    """Return *path* if it leads to a passage or the Word upload, and so is a safe redirect, or else ""."""
     return path if path and _PASSAGE_PATH.fullmatch(path) else ""
 
 

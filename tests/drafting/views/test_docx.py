@@ -12,9 +12,14 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
+from portal.drafting.docx.package import open_docx
+from portal.drafting.docx.reader import read_docx_edits
 from portal.drafting.docx.staging import WordUploadStore
+from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.images import store_images
+from portal.drafting.imports.docx import read_docx
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.plain_text import append_to_body
 from portal.lib.storage.backend import FolderBackend
@@ -145,3 +150,43 @@ def test_unconfirmed_word_upload_is_deleted_after_a_day(tmp_path):
     assert uploads.get_member_store(make_actor(Role.manager, member_id="a" * 32, at=at)).is_intact(digest)
     uploads.sweep(later)
     assert not uploads.get_member_store(make_actor(Role.manager, member_id="a" * 32, at=at)).is_intact(digest)
+
+
+def test_recipient_is_exported_and_only_an_edit_to_it_is_reported(scenario, revision):
+    document = db.fetch(drafting.load_revision, revision.id).document
+    metadata = DocxMetadata(1, 1, scenario.staff.at)
+    data = write_docx(
+        document, metadata, addressee={"names": {"en": "Orbit Ltd"}, "address": {"en": ["1 Quay Road"]}}
+    )
+    assert read_docx(open_docx(data)) == read_docx(open_docx(write_docx(document, metadata)))
+    xml = read_part(data, "word/document.xml").replace(b"Quay", b"Dock", 1)
+    for file, expected in (data, []), (repack_docx(data, {"word/document.xml": xml}), [True]):
+        result = read_docx_edits(open_docx(file), document, 1)
+        assert result.changes == ()
+        assert ["1 Dock Road" in item.text for item in result.unplaced] == expected
+
+
+def test_editor_downloads_the_unpublished_text_or_shows_its_errors(app, scenario):
+    def save_and_download(text):
+        letter = {"letter_id": scenario.letter_id}
+        versions = {"en": db.read(working_copy.get_working_copy, scenario.staff, **letter)["en"].version}
+        db.run(working_copy.save_texts, scenario.staff, **letter, texts={"en": text}, versions=versions)
+        return client_of(app, scenario.staff).get(f"/drafts/{scenario.letter_id}/edit?as=docx")
+
+    xml = read_part(save_and_download("# Fees\n\nReply by noon.").data, "word/document.xml")
+    assert b"Reply by noon." in xml
+    assert b"LetterRecipient" in xml
+    assert "cannot be published yet" in save_and_download("No subject.").text
+
+
+@pytest.mark.integration
+def test_staff_accept_a_whole_file_from_the_comments_page(app, scenario, revision):
+    staff = client_of(app, scenario.staff)
+    url = upload(staff, revision, download_and_edit(staff, revision).save()).location
+    (file,) = parse_qs(urlsplit(url).query)["file"]
+    form = {"file": file, "name": "Letter.docx", "audience": "staff", "take": ["change-0", "change-1"]}
+    url = submit(staff, f"/revisions/{revision.id}/word/take", on=url, **form).location
+    html = staff.get(url).text
+    assert "Accept all 2 changes" in html
+    submit(staff, re.search(r"/proposals/\w+/accept", html)[0], on=url, whole_file="yes")
+    assert [item.state for item in list_contributions(scenario.staff, revision)[0]] == ["accepted"] * 2

@@ -1,0 +1,51 @@
+"""The recipient's name and address in a Word file.
+
+They are not part of the letter's text, so an edit to them is reported and never becomes a proposal.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from portal.core.i18n.messages import get_localized_text
+from portal.core.i18n.salutations import build_addressee_block
+from portal.drafting.docx.char_stream import ChangeState, FloatingContent, TrackedChar
+from portal.drafting.imports.losses import Loss
+
+ADDRESS_STYLE: Final = "LetterRecipient"
+
+
+def format_inside_address(addressee: Mapping[str, Any], language: str) -> str:
+    """Return the address, further recipients and copies as lines of text, or "" for a statement."""
+    name, office, person, address = (
+        get_localized_text(addressee.get(key), language) for key in ("names", "office", "person", "address")
+    )
+    names = build_addressee_block(name, office, person, language)
+    lines = [*address, *names] if language == "ja" else [*reversed(names), *address]
+    lines += [*(addressee.get("recipients") or ()), *(f"cc: {line}" for line in addressee.get("cc") or ())]
+    return "\n".join(" ".join(line.split()) for line in lines if line)
+
+
+def get_address_bookmark(text: str) -> str:
+    """Return the start of the address's bookmark name: a checksum, which reveals even untracked edits."""
+    return "to_" + hashlib.sha256("".join(text.split()).encode()).hexdigest()[:16]
+
+
+def remove_inside_addresses(stream: Sequence[TrackedChar]) -> tuple[list[TrackedChar], list[FloatingContent]]:
+    """Return *stream* without its inside addresses, and those of them that were edited."""
+    kept: list[TrackedChar] = []
+    edited, start = [], 0
+    for end, last in enumerate(stream, 1):
+        if last.ends is None:
+            continue
+        paragraph, start = stream[start:end], end
+        if last.ends.style != ADDRESS_STYLE:
+            kept += paragraph
+            continue
+        text = "".join(char.text for char in paragraph[:-1] if char.state is not ChangeState.gone)
+        bookmark = get_address_bookmark(text)
+        if len(paragraph) > 1 and not any(name.startswith(bookmark) for name in last.ends.names):
+            edited.append(FloatingContent(text=text, loss=Loss.recipient, by=None))
+    return [*kept, *stream[start:]], edited
