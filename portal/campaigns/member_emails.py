@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any
 
 from sqlalchemy.orm import Session
@@ -26,6 +27,7 @@ class LinkHolder(members.Recipient):
     for_works: bool
     build_secret: Callable[[Session, Actor], Mapping[str, str] | None]
     """Create a new personal link, as the ``secret`` of an email."""
+    comments_due: datetime | None = None
 
 
 LinkHolderFinder = Callable[[Session, str, Collection[str]], Sequence[LinkHolder]]

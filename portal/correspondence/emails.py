@@ -14,7 +14,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission, Role
 from portal.jobs import queue
 from portal.members import service as members
-from portal.signoffs.emails import notify_company
+from portal.signoffs.emails import list_recipients, notify_company
 from portal.signoffs.rounds.queries import build_round_view, list_roll_member_ids, list_round_rows
 
 REPLIES_JOB: Final = "correspondence.announce_replies"
@@ -51,7 +51,13 @@ def notify_mandate_requested(
 ) -> None:
     for member_id in member_ids:
         notify_member(
-            session, act, "correspondence/mandate_request", campaign_id, member_id, roles=(Role.signatory,)
+            session,
+            act,
+            "correspondence/mandate_request",
+            campaign_id,
+            member_id,
+            roles=(Role.signatory,),
+            page=f"/campaigns/{campaign_id}/mandate",
         )
 
 
@@ -66,7 +72,7 @@ def notify_member(
     **context: Any,
 ) -> bool:
     """Email a member's current signer and its users, limited to *roles*. Return False if there is nobody."""
-    context |= _describe_case(session, campaign_id)
+    context = _describe_case(session, campaign_id) | context
     signers = [one for one in list_link_holders(session, campaign_id, [member_id]) if not one.for_works]
     for row in list_round_rows(session, signers[0].letter_id) if signers else ():
         if member_id in list_roll_member_ids(session, row.id):
@@ -103,5 +109,9 @@ def notify_case_staff(
 
 
 def _describe_case(session: Session, campaign_id: str) -> dict[str, Any]:
-    title = campaigns.load_campaign(session, campaign_id).title
-    return {"title": dict(title), "page": f"/campaigns/{campaign_id}/correspondence"}
+    campaign = campaigns.load_campaign(session, campaign_id)
+    return {
+        "title": dict(campaign.title),
+        "addressees": list_recipients(campaign.addressee),
+        "page": f"/campaigns/{campaign_id}/correspondence",
+    }

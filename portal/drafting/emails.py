@@ -37,12 +37,14 @@ def notify_revision_published(
     seats = chain.from_iterable(members.get_active_seats_by_member(session, joined_ids).values())
     holders = list_link_holders(session, campaign_id, active_ids) if letter_id else ()
     signers = [holder for holder in holders if holder.letter_id == letter_id and not holder.for_works]
+    due = max((signer.comments_due for signer in signers if signer.comments_due), default=None)
     context = {
         "campaign_id": campaign_id,
         "revision_id": revision_id,
         "revision": number,
         "subject": dict(subject),
         "note": note,
+        "deadline": due.isoformat() if due and due > act.at else None,
     }
     notify_people(
         session, act, [*seats, *signers], template="drafting/published", about=revision_id, context=context

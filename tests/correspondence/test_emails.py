@@ -111,10 +111,17 @@ def test_current_signer_gets_personal_links_and_staff_hear_of_inquiries_and_mand
     inquiry = run_in_case(issued, service.raise_inquiry, issued.member(0), text="Confidential words.")
     db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="Confidential words.")
     run_in_case(issued, mandates.request_mandates)
-    for name in ("response", "answered", "mandate_request"):
+    case = f"/campaigns/{scenario.campaign_id}"
+    pages = {
+        "response": f"{case}/correspondence",
+        "answered": f"/inquiries/{inquiry.id}",
+        "mandate_request": f"{case}/mandate",
+    }
+    for name, path in pages.items():
         texts = {to: text for to, _company, text in take_emails(issued, name)}
         assert "former@company.example" not in texts
         assert "/sign/" in texts[EMAIL]
+        assert f"?next={path}\n" in texts[EMAIL]
         assert "Confidential" not in texts[EMAIL]
     run_in_case(issued, mandates.request_mandates)
     assert take_emails(issued, "mandate_request") == []

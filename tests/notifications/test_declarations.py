@@ -169,7 +169,10 @@ def test_every_queued_email_is_declared(uses):
 
 
 def test_every_declared_email_is_queued(uses):
-    assert not set(EMAILS) - {use.name for use in uses}, "no call that matches SENDER names these emails"
+    retired = {"signoffs/carried"}  # An earlier release may have queued it.
+    assert not set(EMAILS) - retired - {use.name for use in uses}, (
+        "no call that matches SENDER names these emails"
+    )
 
 
 def test_repeatable_email_identifies_its_event(uses):

@@ -26,6 +26,7 @@ from portal.web.access import PUBLIC, get_endpoint_access
 from portal.works import service as works
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.small_app import submit
+from tests.drafting.docx.word_editor import read_part
 from tests.signoffs.requests.helpers import (
     anonymous_actor,
     client_with,
@@ -264,3 +265,18 @@ def test_propose_a_change_opens_the_paragraph_ready_to_edit(app, office):
     (action,) = lxml.html.fromstring(html).xpath("//details[@open]/form/@action")
     assert action == passage.replace("?propose=", "/proposals/")
     assert f'href="{passage}"' in client.get(path, follow_redirects=True).text
+
+
+def test_link_gives_the_word_file_at_once_and_a_named_page_after_the_code(app, office):
+    signers = read_signer_table(LINES).signers
+    db.run(sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=signers)
+    client, link = app.test_client(), f"/sign/{latest_token()}"
+    assert b"Harbour fees" in read_part(client.get(f"{link}/preview.pdf?as=docx").data, "word/document.xml")
+    target = f"/campaigns/{office.letter.campaign_id}/works"
+    (form,) = lxml.html.fromstring(client.get(f"{link}?next={target}").text).xpath("//main//form")
+    values = dict(form.form_values())
+    assert "Confirm your identity" in client.post(form.action, data=values | {"do": "resend"}).text
+    values["email_code"] = read_secret("signoffs/code")["code"]
+    assert client.post(form.action, data=values).location == target
+    assert client.get(f"{link}?next={target}").location == target
+    assert "other.example" not in client.get(f"{link}?next=//other.example").location

@@ -211,6 +211,8 @@ class Actors:
             return
         mail = self.random.choice(mails) if self.random.random() < _OLD_EMAIL_RATE else mails[-1]
         link = self.random.choice(mail.links) if goal in {goals.READ, goals.LOOK_AROUND} else mail.links[0]
+        if goal.labels:  # A goal starts from the letter, not from the page that the email names.
+            link = Offer(link.label, link.url.partition("?next=")[0])
         yield from self._visit(Tab(person, person.browser, goal, mail), link)
 
     def _visit(self, tab: Tab, link: Offer | None = None, *, is_old: bool = False) -> Iterator[Step]:

@@ -127,7 +127,10 @@ class CaseActors(Actors):
         signer = self._find_signer(company)
         signer.browser = Browser(self.installation.app)
         links = [
-            (link, mail) for mail in signer.inbox for link in mail.links if link.path.startswith("/sign/")
+            (replace(link, url=link.url.partition("?next=")[0]), mail)
+            for mail in signer.inbox
+            for link in mail.links
+            if link.path.startswith("/sign/")
         ]
         tab = yield from self._open(signer, *self.random.choice(links))
         return (yield from self._pursue(tab, goal, **presets))
@@ -142,7 +145,6 @@ class CaseActors(Actors):
         tab = yield from self._answer(company, goals.OFFER_EVIDENCE)
         (mail,) = (mail for mail in tab.person.inbox if mail.subject.startswith("Response received"))
         tab = yield from self._open(tab.person, mail.links[0], mail)
-        tab = yield from self._follow(tab, "View responses and enquiries")
         for filename in ("slip.txt", "reply.txt"):
             yield from self._follow(tab, filename)
 

@@ -98,12 +98,21 @@ class _TemplateHelpers:
         return self._add(Button(label, self.base_url + path, self.colon))
 
     def letter_button(
-        self, values: Mapping[str, Any], label: str, path: str, *, is_passage: bool = False
+        self,
+        values: Mapping[str, Any],
+        label: str,
+        path: str,
+        *,
+        is_passage: bool = False,
+        after_code: bool = False,
     ) -> str:
         """Add a button to the letter. A reader without an account (``by_link``) cannot open *path*.
 
-        If *path* is a passage's page (*is_passage*), the personal link continues to it after the code.
+        With *after_code*, the personal link asks for the code and continues to *path*. *is_passage* does the
+        same for a passage's page, and also joins the discussion.
         """
+        if after_code and PERSONAL_LINK_KEY in values:
+            return self.button(label, f"{values[PERSONAL_LINK_KEY]}?next={path}")
         if is_passage and PERSONAL_LINK_KEY in values:
             return self.button(label, f"{values[PERSONAL_LINK_KEY]}?passage={path}")
         if PERSONAL_LINK_KEY in values or not values.get("by_link"):

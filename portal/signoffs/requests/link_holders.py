@@ -13,6 +13,7 @@ from portal.core.assurance import Assurance
 from portal.drafting import service as drafting
 from portal.members.invitations.signers import is_current_member
 from portal.signoffs.emails import build_link_secret
+from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.stage import get_stage
 
@@ -27,6 +28,7 @@ def find_link_holders(session: Session, campaign_id: str, member_ids: Collection
             letter_id=letter_id,
             for_works=for_works,
             build_secret=partial(build_link_secret, recipient=person),
+            comments_due=session.get_one(SignatureRequest, person.id).comments_due,
         )
         for letter_id, for_works in product(letter_ids, (False, True))
         for member_id, person in list_letter_signers(

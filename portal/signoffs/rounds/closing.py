@@ -234,14 +234,6 @@ def _mark_carried(session: Session, act: Actor, row: Round, *, officer: Actor | 
         raise Conflict(msg("A works list changed while signing was being closed. Try again."))
     counts = verdict.tally.as_json()
     log.append(session, act, "signoffs:round:carried", row.id, {"tally": counts})
-    emails.notify_members(
-        session,
-        act,
-        template="signoffs/carried",
-        round_=view,
-        member_ids=() if view.collects_late_signatures else list_roll_member_ids(session, row.id),
-        with_requested=False,  # The issued letter follows, often within minutes.
-    )
     emails.notify_staff(
         session,
         officer or act,

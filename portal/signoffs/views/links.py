@@ -22,7 +22,7 @@ from portal.members.views.logo import send_logo
 from portal.signoffs.answers.confirmation import check_link_answer
 from portal.signoffs.answers.entry import get_signatory_style
 from portal.signoffs.answers.signing_page import load_signing_page
-from portal.signoffs.forms.links import LinkForm, LinkTask
+from portal.signoffs.forms.links import LinkForm, LinkTask, ResumeForm
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views import drafts, link_auth
@@ -40,6 +40,7 @@ from portal.web.context import current_actor, current_language, override_languag
 from portal.web.csrf import needs_emailed_code
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_settings
+from portal.web.parameters import validate_local_path
 
 _MAX_BODY_BYTES = 100_000
 
@@ -64,7 +65,13 @@ def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[
 @needs_emailed_code
 @with_link
 def link(opened: LinkView, token: str) -> ResponseReturnValue:
-    """Show the letter. Posting checks the answer and emails a code."""
+    """Show the letter, or lead to the page in ``next``. Posting checks the answer and emails a code."""
+    if request.method == "GET" and (path := validate_local_path(request.args.get("next"))):
+        if link_auth.is_holder(opened) or link_auth.has_own_seat(opened):
+            return redirect(path, 303)
+        if not opened.needs_sign_in:
+            resume = ResumeForm(formdata=None, next=path, task=LinkTask.view)
+            return render_template(resume.template, link=opened, token=token, form=resume, is_unsent=True)
     if drafts.is_draft_link(opened):
         return drafts.respond_to_link(opened, token, with_code=False)
     form = LinkForm().bind_to(opened.round_id)

@@ -23,7 +23,7 @@ from tests.signoffs.scenario import start_of_minute
 from tests.support.queued_mail import list_mail
 from tests.support.scenario_snapshots import run_or_restore
 
-NOTICE = "only after it has been published or, unless it declined, delivered"
+NOTICE = "cannot download the letter yet"
 
 
 @pytest.fixture

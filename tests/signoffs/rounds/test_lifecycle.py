@@ -618,7 +618,7 @@ def test_each_round_event_queues_expected_emails(scenario):
         ("signoffs/opened", 3),
         ("signoffs/receipt", 3),
         ("signoffs/reserved", 1),
-        ("signoffs/carried", 3),
+        ("signoffs/carried", 0),
         ("signoffs/countersign", 2),
         ("signoffs/complete", 1),
     ]:
