@@ -109,9 +109,15 @@ def test_stale_review_page_does_not_revert_terms_chosen_since(site, office):  # 
     press(site, stale, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
     office.edit("keep", "never raise")
     digest = html.unescape(read_review_form(stale)["shown"][0])
-    error_page = press(site, stale, 409, send="1", shown=digest, visibility="counts")
+    error_page = press(site, stale, 409, send="1", shown=digest, visibility="nothing")
     assert "" not in lxml.html.fromstring(error_page).xpath("//input[@type='checkbox']/@value")
     press(site, error_page, 303, send="1", note="Stronger.")
     second, first = list_rounds(office)
     assert (second.rule, second.frame["presentation"]) == (first.rule, first.frame["presentation"])
-    assert second.visibility == "counts"
+    assert second.visibility == "nothing"
+
+
+@pytest.mark.parametrize(("fields", "expected"), [({}, "counts"), ({"visibility": []}, "nothing")])
+def test_number_signed_is_the_default_only_on_the_page(site, office, fields, expected):  # noqa: F811
+    press(site, open_review(site), 303, send="1", **fields)
+    assert list_rounds(office)[0].visibility == expected

@@ -79,7 +79,7 @@ def test_link_without_code_shows_letter_but_no_answers(site, round_id):
     assert response.headers["Referrer-Policy"] == "strict-origin"
     assert "Thank you for your help." in response.text
     assert "naming" not in read_defaults(response.text)
-    for secret in ("Company 1", "/signoffs/", EMAIL, "Companies that have signed"):
+    for secret in ("Company 1", "/signoffs/", EMAIL, "Signed so far"):
         assert secret not in response.text
     assert signer.client.get(f"{signer.path}/code").location == signer.path
     assert signer.client.get(f"{signer.path}/preview.pdf").data.startswith(b"%PDF")

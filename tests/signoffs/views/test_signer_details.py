@@ -1,0 +1,76 @@
+"""What a signer enters, what is remembered for the case, and what they see of the other signers."""
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.drafting import service as drafting
+from portal.drafting.follow_ups import create_follow_up_letter
+from tests.signoffs.requests.helpers import configure
+from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.support.scenarios import voting_site
+from tests.support.scenarios.link_signer import get_answer, request_signer
+from tests.support.scenarios.voting_site import SIGN, open_vote
+
+site = voting_site.site  # the fixture
+CHOICES = {"naming": "public", "works_choice": "none"}
+
+
+@pytest.fixture
+def round_id(site):
+    scenario = site.scenario
+    options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.signers)
+    db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
+    configure(assurance="standard")
+    return open_vote(site, visibility="counts")
+
+
+def open_signed_in(site, round_id):
+    client = site.client(site.member(0))
+    return Page(client, client.get(f"/rounds/{round_id}/sign"))
+
+
+def open_follow_up(site):
+    scenario = site.scenario
+    letter = db.fetch(drafting.load_letter, scenario.letter_id)
+    text = db.fetch(drafting.load_revision, letter.latest.id).document
+    scenario.letter_id = db.run(create_follow_up_letter, scenario.staff, letter_id=letter.id, text=text).id
+    scenario.publish()
+    return open_vote(site)
+
+
+def test_account_holders_title_is_checked_printed_and_offered_again(site, round_id):
+    page = open_signed_in(site, round_id).press("Approve and sign", title="Chair\ue000", **CHOICES)
+    assert (page.status, page.value("title")) == (422, "Chair\ue000")
+    page.press("Approve and sign", title="Studio Head")
+    assert get_answer(site, round_id).printed_entry["signer"]["title"] == {"en": "Studio Head"}
+    assert open_signed_in(site, open_follow_up(site)).value("title") == "Studio Head"
+
+
+def test_follow_up_shows_the_person_to_print_only_after_the_code(site, round_id):
+    president = {"printed_name": "Ada Quill", "printed_title": "President"}
+    open_signed_in(site, round_id).press("Approve and sign", **CHOICES, **president)
+    follow_up = open_follow_up(site)
+    request_signer(site, follow_up)
+    page = open_link(site)
+    assert not page.value("printed_name")
+    page = sign(page, **CHOICES)
+    assert (page.value("printed_name"), get_answer(site, follow_up)) == ("Ada Quill", None)
+    page.press("Confirm and sign")
+    assert get_answer(site, follow_up).printed_entry["signer"]["name"] == "Ada Quill"
+
+
+def test_number_signed_is_shown_once_identified_without_the_number_asked(site, round_id):
+    site.post(site.member(1), f"/rounds/{round_id}/sign", **SIGN)
+    page = open_signed_in(site, round_id)
+    assert page.html.xpath("normalize-space(//dt[.='Signed so far']/../dd)") == "1 company"
+    assert "of 3" not in page.text
+    assert page.text.count("By signing, you confirm") == 1
+    request_signer(site, round_id)
+    assert "Signed so far" not in open_link(site).text
+
+
+def test_receipt_opens_as_a_thank_you_only_after_answering(site, round_id):
+    page = open_signed_in(site, round_id).press("Approve and sign", **CHOICES)
+    assert page.html.findtext(".//h1") == "Thank you"
+    assert page.open(page.path).html.findtext(".//h1") == "Receipt"
