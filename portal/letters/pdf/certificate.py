@@ -148,7 +148,10 @@ def _describe_procedure(letter: LayoutContext) -> Iterator[tuple[str, str]]:
     summary, languages = letter.record.get("counted") or {}, letter.languages
     if letter.layout < 5 or "assurance" not in summary:
         return
-    level = multilingual_label(f"assurance_{summary['assurance']}", languages, "\n")
+    kind = (
+        "emailed_code" if letter.layout >= 8 and summary["assurance"] == "standard" else summary["assurance"]
+    )
+    level = multilingual_label(f"assurance_{kind}", languages, "\n")
     yield multilingual_label("assurance", languages, "\n"), level
     if sender := summary["sender"]:
         lines = [replace_unprintable(sender["name"])]

@@ -376,13 +376,22 @@ _LAYOUT_7_WORDS: Mapping[str, Mapping[str, str]] = {
     },
 }
 
+_LAYOUT_8_WORDS: Mapping[str, Mapping[str, str]] = {
+    "assurance_emailed_code": {
+        "en": "Standard: a code emailed to the signer is enough to sign. Signers declare their own"
+        " authority.",
+        "ja": "標準：署名者宛てのメールの認証コードで署名できます。署名権限は署名者本人の申告によります。",
+    },
+}
+_ALL_WORDS = {**_LAYOUT_8_WORDS, **_LAYOUT_7_WORDS, **_LAYOUT_6_WORDS, **LAYOUT_5_WORDS, **WORDS}
+
 
 def label(key: str, language: str, /, **values: object) -> str:
     """Return the label for *key* in *language*, falling back to English, formatted with *values*.
 
     Raise `KeyError` for an unknown key.
     """
-    texts = WORDS.get(key) or LAYOUT_5_WORDS.get(key) or _LAYOUT_6_WORDS.get(key) or _LAYOUT_7_WORDS[key]
+    texts = _ALL_WORDS[key]
     text = texts.get(language, texts["en"])
     return text.format(**values) if values else text
 
