@@ -18,7 +18,7 @@ from tests.support.scenarios.corrections import amend, submit_objection
 
 MAIL = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
 TEMPLATES = {
-    "opened", "receipt", "reserved", "answered", "carried", "countersign", "complete", "quorum_lost", "cancelled",
+    "opened", "receipt", "reserved", "answered", "countersign", "complete", "quorum_lost", "cancelled",
     "lapsed", "lapsed_staff", "refused", "sent_back", "correction", "corrected", "objected",
 }  # fmt: skip
 
