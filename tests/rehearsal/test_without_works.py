@@ -62,7 +62,7 @@ def test_blank_or_unprintable_recipient_is_rejected(recipient):
 
 def test_contact_column_is_read_as_email_only_if_there_is_no_email_column():
     parsed = members.read_members_csv(TABLE.encode())
-    assert (parsed.problems, parsed.ignored) == ((), ("Contact",))
+    assert (parsed.problems, parsed.ignored) == ((), ())
     assert parsed.rows[0].contact_email == "aiko@harbour.example"
     assert (
         members.read_members_csv(b"Company,Contact\nA,a@a.example\n").rows[0].contact_email == "a@a.example"

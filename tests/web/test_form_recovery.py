@@ -120,7 +120,7 @@ def test_handwritten_form_templates_include_seat_field():
     missing = [
         path.relative_to(ROOT).as_posix()
         for path in Path(ROOT / "templates").rglob("*.html")
-        if re.search(r'\{\{ csrf_token\(\) \}\}">(?!\{\{ seat_field\(\) \}\})', path.read_text())
+        if re.search(r'\{\{ csrf_token\(\) \}\}">(?!\s*\{\{ seat_field\(\) \}\})', path.read_text())
     ]
     # The base template's forms (sign out, language) need no seat, and a resent form has its original one.
     assert sorted(missing) == ["templates/base.html", "templates/identity/send_again.html"]

@@ -37,6 +37,7 @@ WITHOUT_REDIRECT = {
     "errands.seen": "sets a flag",
     "evidence.notice": "download",
     "members.import": "preview; the import itself redirects",
+    "members.invite_contacts": "preview at Strict; inviting redirects",
     "signoffs.provide_works": "preview; adding the list redirects",
     "works.own_changes": "download",
     "works.submitted_changes": "download",

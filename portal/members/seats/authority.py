@@ -112,7 +112,8 @@ def request_name_verification(session: Session, act: Actor, *, seat_id: str) -> 
     if seat.standing and seat.renamed and seat.claim_id is None and not seat.expired(act.at):
         claim = authority_store.create_claim(session, act, row, seat.standing.basis, claimed_by=None)
         for file_row in _select_files(session, seat.standing.id):
-            session.add(AuthorityFile(**{**file_row._asdict(), "id": new_id(), "authority_id": claim.id}))
+            values = {column.key: getattr(file_row, column.key) for column in AuthorityFile.__table__.c}
+            session.add(AuthorityFile(**values | {"id": new_id(), "authority_id": claim.id}))
         authority_emails.notify_verifiers(session, act, claim_id=claim.id, seat=seat)
 
 
