@@ -56,7 +56,7 @@ def ten_pages(campaign: str, round_: str) -> list[MainPage]:
         MainPage("status", f"/rounds/{round_}", "sakura"),
         MainPage("campaign", f"/campaigns/{campaign}", "shota"),
         MainPage("members", "/members", "sakura"),
-        MainPage("member's home", f"/campaigns/{campaign}/steps", "shota"),
+        MainPage("member's home", "/", "shota"),
         MainPage("works", f"/campaigns/{campaign}/works", "shota"),
         MainPage("sign-off", f"/rounds/{round_}/sign", "shota"),
     ]

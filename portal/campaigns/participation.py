@@ -160,15 +160,21 @@ def get_participant(session: Session, campaign_id: str, member_id: str) -> Parti
     return _to_participant(row)
 
 
-def has_joined(session: Session, campaign_id: str, member_id: str | None) -> bool:
-    """Return True if the member currently takes part. *member_id* may be None."""
+def has_joined(
+    session: Session, campaign_id: str, member_id: str | None, *, or_invited: bool = False
+) -> bool:
+    """Return True if the member takes part or, with *or_invited*, has yet to answer its invitation."""
     row = db.get_row(session, Participation, campaign_id, member_id) if member_id else None
-    return row is not None and row.state is ParticipationState.joined
+    return row is not None and _counts_as_joined(row.state, or_invited)
 
 
-def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
-    """Raise `NotFound` if the member was not invited, or `Conflict` if it does not take part."""
-    if get_participant(session, campaign_id, member_id).state is not ParticipationState.joined:
+def _counts_as_joined(state: ParticipationState, or_invited: bool) -> bool:
+    return state is ParticipationState.joined or (or_invited and state is ParticipationState.invited)
+
+
+def require_joined(session: Session, campaign_id: str, member_id: str, *, or_invited: bool = False) -> None:
+    """Raise `NotFound` if the member was not invited, or `Conflict` unless it `has_joined`."""
+    if not _counts_as_joined(get_participant(session, campaign_id, member_id).state, or_invited):
         raise Conflict(
             msg("Your company is not taking part in this letter. Open the invitation to take part.")
         )

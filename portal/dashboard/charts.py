@@ -16,7 +16,7 @@ from portal.lib.charts import bars, maps, timelines
 from portal.lib.charts.bars import QuorumMeter, StackedBar
 from portal.lib.charts.shapes import ChartLabels
 from portal.lib.charts.timelines import ApprovalCaptions, ApprovalHistory, StageMarker, TimelineEvent
-from portal.signoffs.quorum.evaluation import ConditionResult, Tally
+from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.quorum.page_wording import reword_rule
 from portal.web.components.charts import (
     ChartFigure,
@@ -179,24 +179,6 @@ def build_participation_chart(lines: Sequence[CategoryCounts]) -> ChartFigure:
 
 def _join_counts(names: Sequence[str], parts: Sequence[int]) -> str:
     return ", ".join(f"{name} {part}" for name, part in zip(names, parts, strict=True) if part)
-
-
-def build_tally_chart(tally: Tally) -> ChartFigure:
-    """Chart the totals that members may see of a vote whose count is visible."""
-    title = gettext("Signing progress")
-    names = _get_answer_labels()[:3]
-    parts = (tally.approved + tally.held, tally.declined + tally.abstained, tally.unanswered)
-    stacks = [StackedBar(gettext("Members"), parts)]
-    labels = ChartLabels("standing", title, _join_counts(names, parts))
-    return ChartFigure(
-        "standing",
-        title,
-        render_responsive_chart(
-            lambda width: bars.draw_stacked_bars(stacks, said=labels, names=names, width=width)
-        ),
-        build_chart_table([*names, gettext("Members")], [(*parts, tally.roll)]),
-        "",
-    )
 
 
 def build_territory_chart(found: WorksStatistics, bases: Mapping[str, int]) -> ChartFigure:

@@ -19,8 +19,8 @@ from portal.letters.signer_summary import SignerSummary, find_letter_withdrawal,
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import find_name_to_confirm
-from portal.signoffs.requests.case import get_case_stages
-from portal.signoffs.requests.stage import Stage, find_circulation, get_stage
+from portal.signoffs.answers.participation import list_own_stages
+from portal.signoffs.requests.stage import Stage, find_circulation
 from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.works import service as works
 
@@ -62,7 +62,7 @@ def list_member_letters(session: Session, act: Actor, signers: Iterable[Actor]) 
     cases = by_seat + by_request if act.may(Permission.signoff_place) else by_request + by_seat
     rows: dict[tuple[str | None, str], _Row] = {}
     for reader, campaign_id in cases:
-        stages = _list_stages(session, reader, campaign_id)
+        stages = list_own_stages(session, reader, campaign_id)
         for stage in stages:
             if (key := (reader.member_id, stage.letter_id)) not in rows:
                 rows[key] = _build_row(session, reader, stage, is_newest=stage is stages[0])
@@ -71,29 +71,22 @@ def list_member_letters(session: Session, act: Actor, signers: Iterable[Actor]) 
     return sorted(rows.values(), key=lambda row: row.started_at, reverse=True)
 
 
-def _list_stages(session: Session, act: Actor, campaign_id: str) -> list[Stage]:
-    """Return the stages of the case's letters that the actor can open, newest first."""
-    member_id = act.member_id or ""
-    stages = dict(get_case_stages(session, campaign_id, member_id))
-    if act.grant is None:
-        for letter in drafting.list_letters(session, act, campaign_id=campaign_id):
-            if letter.id not in stages and not letter.supplements:
-                stages[letter.id] = get_stage(session, letter.id, member_id)
-    return [
-        stage
-        for _, stage in sorted(stages.items(), reverse=True)
-        if (stage.round or stage.takes_comments)
-        and (act.grant is None or stage.assurance is Assurance.standard)
-    ]
+def find_current_stage(session: Session, act: Actor, campaign_id: str) -> Stage | None:
+    """Return the company's letter that is open for signature, else its newest, if it has one.
+
+    Raises `NotFound` if the company was not invited.
+    """
+    campaigns.get_campaign(session, act, campaign_id)
+    stages = list_own_stages(session, act, campaign_id)
+    return max(stages, key=lambda stage: bool(stage.round and stage.is_open(act.at)), default=None)
 
 
 def _build_case_row(session: Session, act: Actor, campaign_id: str) -> _Row:
     """Return the row for a case in which the company has not been shown a letter."""
     campaign = campaigns.load_campaign(session, campaign_id)
     state = campaigns.get_participant(session, campaign_id, act.member_id or "").state
-    page = _build_link(act, "desk.campaign", campaign_id=campaign_id)
-    task = _Task(msg("Respond to invitation"), page) if state == "invited" else None
-    if state == "joined" and campaign.collects_works:
+    page, task = _build_link(act, "campaigns.show", campaign_id=campaign_id), None
+    if state in {"invited", "joined"} and campaign.collects_works:
         task = _find_works_task(session, act, campaign_id, needs_list=True)
     return _Row(campaign.title, _get_company(session, act), campaign.created_at, page, task=task)
 

@@ -185,14 +185,15 @@ def list_letters(session: Session, act: Actor, *, campaign_id: str) -> tuple[Let
     return tuple(view for view in views if may_read_letter(session, act, view))
 
 
-def may_read_letter(session: Session, act: Actor, letter: LetterView) -> bool:
+def may_read_letter(session: Session, act: Actor, letter: LetterView, *, or_invited: bool = False) -> bool:
     """Return True for staff, or if the letter has a revision and the actor's member has joined its campaign.
 
     A company that declined cannot read a follow-up, unless staff asked it about that letter.
+    With *or_invited*, an unanswered invitation counts as having joined.
     """
     return act.is_staff or (
         letter.latest is not None
-        and campaigns.has_joined(session, letter.campaign_id, act.member_id)
+        and campaigns.has_joined(session, letter.campaign_id, act.member_id, or_invited=or_invited)
         and act.member_id not in list_excluded_members(session, letter.campaign_id, letter.number)
     )
 

@@ -5,10 +5,12 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.campaigns.service import has_joined
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting.images import find_letters_with_image, find_stored_image
 from portal.drafting.service import load_letter, may_read_letter
+from portal.signoffs.answers.participation import list_own_stages
 from portal.signoffs.models import RollEntry, Round
 
 
@@ -18,13 +20,13 @@ def can_read_image(session: Session, act: Actor, *, file: str) -> bool:
     if act.is_staff:
         return find_stored_image(session, file) is not None
     return any(
-        _can_read_letter(session, act, letter_id)
+        _can_read_letter(session, act, letter_id, campaign_id)
         for letter_id, campaign_id in find_letters_with_image(session, file).items()
         if act.grant is None or act.grant.campaign_id == campaign_id
     )
 
 
-def _can_read_letter(session: Session, act: Actor, letter_id: str) -> bool:
+def _can_read_letter(session: Session, act: Actor, letter_id: str, campaign_id: str) -> bool:
     """Return True if the member may read the letter, or was asked to comment on it or to sign it."""
     is_on_roll = sa.exists().where(
         Round.letter_id == letter_id, RollEntry.round_id == Round.id, RollEntry.member_id == act.member_id
@@ -33,4 +35,9 @@ def _can_read_letter(session: Session, act: Actor, letter_id: str) -> bool:
         (act.grant is not None and act.grant.letter_id == letter_id)
         or may_read_letter(session, act, load_letter(session, letter_id))
         or bool(session.scalar(sa.select(is_on_roll)))
+        or (
+            act.grant is None
+            and has_joined(session, campaign_id, act.member_id, or_invited=True)
+            and any(stage.letter_id == letter_id for stage in list_own_stages(session, act, campaign_id))
+        )
     )

@@ -70,7 +70,7 @@ def enqueue_read_upload(
     *wanted* holds the import options. The finished task links to the preview.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    campaigns.require_joined(session, campaign_id, member_id)
+    campaigns.require_joined(session, campaign_id, member_id, or_invited=True)
     options = (wanted or WorksImportOptions()).as_json()
     return tasks.enqueue_task(
         session,

@@ -43,7 +43,7 @@ PAGES: Final = {
     "public page": ("{public_page}", "anonymous"),
     "signing page by link": ("{link}", "anonymous"),
     "signing page, signed in": ("/rounds/{round}/sign", "member"),
-    "member home": ("/campaigns/{campaign}/steps", "member"),
+    "member home": ("/", "member"),
     "works": ("/campaigns/{campaign}/works", "member"),
     "staff home": ("/", "staff"),
     "status": ("/rounds/{round}", "staff"),

@@ -68,7 +68,7 @@ def test_pages_have_no_layout_shift_on_slow_network(
         ("sakura", "/members", "<header", '<details class="account'),
         ("sakura", "/members", "<tbody", "</tr>"),
         ("sakura", "/authority/*", 'class="acts"', "<a "),
-        ("shota", "/campaigns/*/steps", '<li class="task', "<p>"),
+        ("shota", "/", 'class="letters-title', "<p>"),
         ("sakura", "/drafts/*/rounds/new", 'for="deadline"', "</label>"),
     ],
 )

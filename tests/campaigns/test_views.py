@@ -40,7 +40,7 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
     )
     assert uninvited.get(url).status_code == 404
     assert "Fable" not in uninvited.get("/campaigns", follow_redirects=True).text
-    assert "Take part" in get_page_text(invited.get(url))
+    assert "Do not take part" in get_page_text(invited.get(url))
     assert submit(invited, f"{url}/answer", on=url, answer="join").status_code == 303
     assert "Your company is taking part." in get_page_text(invited.get(url))
     assert submit(staff, f"{url}/stage", on=f"{url}/status", stage="letter").status_code == 303

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from portal import db
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
-from tests.works.sample_lists import WorksScenario, make_works_scenario
+from tests.works.sample_lists import MIST, WorksScenario, make_works_scenario
 
 
 def set_participation_state(scenario: WorksScenario, member_id: str, state: str) -> None:
@@ -23,27 +23,26 @@ def open_home(client):
     return response, text_of(page(response.text))
 
 
-def test_invited_member_sees_steps_and_can_open_every_link(app):
+def test_invited_member_provides_works_without_joining_and_can_open_every_link(app):
     scenario = make_works_scenario()
     client = client_with_new_seat(app, scenario.asked)
     response, text = open_home(client)
-    (steps,) = re.findall(r'<ol class="tasks">(.*?)</ol>', response.text, re.DOTALL)
-    assert steps.index("Decide whether to take part") < steps.index("Upload your works list")
-    assert steps.count("To do") == 1
-    assert "Only members taking part can read the draft." in text
+    assert "Open works list" in text
+    assert "Take part" not in text
     calendar = client.get("/calendar.ics")
     assert calendar.status_code == 200
     assert calendar.text.startswith("BEGIN:VCALENDAR")
     links = set(re.findall(r'href="(/campaigns/[^"#]*)"', response.text))
     assert f"/campaigns/{scenario.campaign_id}" in links
     for link in links:
-        assert client.get(link).status_code == 200, link
+        assert client.get(link, follow_redirects=True).status_code == 200, link
     url = f"/campaigns/{scenario.campaign_id}"
-    assert submit(client, f"{url}/answer", on=url, answer="join").status_code == 303
+    assert "Open works list" in client.get("/").text
+    scenario.fill(scenario.asked, MIST)
     after, _ = open_home(client)
     assert f"{url}/exhibits" not in links
     assert "Offer evidence" in client.get(f"{url}/exhibits").text
-    for tab in ("works", "exhibits", "correspondence"):
+    for tab in ("works", "exhibits"):
         assert f'href="{url}/{tab}"' in after.text
         assert client.get(f"{url}/{tab}").status_code == 200
 
@@ -51,8 +50,8 @@ def test_invited_member_sees_steps_and_can_open_every_link(app):
 @pytest.mark.parametrize(
     ("state", "message"),
     [
-        ("declined", "Your company has declined the invitation but can still take part."),
-        ("left", "Your company is no longer taking part in this letter."),
+        ("declined", "Rejoin"),
+        ("left", "No longer taking part"),
     ],
 )
 def test_home_page_works_for_member_that_declined_or_left(app, state, message):
@@ -61,10 +60,10 @@ def test_home_page_works_for_member_that_declined_or_left(app, state, message):
     client = client_with_new_seat(app, scenario.one)
     response, text = open_home(client)
     assert message in text
-    assert "To do" not in text
+    assert "Open works list" not in text + client.get("/").text
     assert client.get("/calendar.ics").status_code == 200
     for link in set(re.findall(r'href="(/campaigns/[^"#]*)"', response.text)):
-        assert client.get(link).status_code == 200, link
+        assert client.get(link, follow_redirects=True).status_code == 200, link
     assert client.get(f"/campaigns/{scenario.campaign_id}/exhibits").status_code == 404
 
 

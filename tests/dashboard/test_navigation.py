@@ -10,7 +10,6 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
 from portal.dashboard.progress import get_current_letter
-from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat
 from tests.correspondence.conftest import app_and_letter
 from tests.signoffs.scenario import build_scenario
@@ -37,7 +36,7 @@ def test_campaign_tabs_redirect_to_current_letter_and_vote(app):
     assert "/review" not in staff.get("/").text
 
 
-def test_campaign_summary_precedes_the_invitation_question(app):
+def test_campaign_summary_is_shown_until_there_is_a_letter(app):
     scenario = make_works_scenario()
     current = db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id)
     db.run(
@@ -49,34 +48,17 @@ def test_campaign_summary_precedes_the_invitation_question(app):
         order_rule=current.order_rule,
         summary={"en": "Tariffs on toys."},
     )
-    text = text_of(page(client_with_new_seat(app, scenario.asked).get("/", follow_redirects=True).text))
-    assert text.index("Tariffs on toys.") < text.index("Will your company take part?")
+    client = client_with_new_seat(app, scenario.asked)
+    assert "Tariffs on toys." in client.get(f"/campaigns/{current.id}/letter", follow_redirects=True).text
 
 
-def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id):
-    steps = (
-        client_for(site.app, site.member(0).person_id)
-        .get(f"/campaigns/{site.scenario.campaign_id}/steps")
-        .text
-    )
-    assert f'href="/rounds/{round_id}/sign">Review and sign' in steps
-    assert steps.count("To do") == 1
-    for other in ("Take part", "Taking part", "Upload your works list"):
-        assert other not in steps
+def test_former_checklist_redirects_to_the_signing_page(site, round_id):
+    path = f"/campaigns/{site.scenario.campaign_id}/steps"
+    response = site.client(site.member(0)).get(path, follow_redirects=True)
+    assert response.request.path == f"/rounds/{round_id}/sign"
 
 
-def test_checklist_asks_nothing_more_of_a_company_that_declined(site):
-    site.scenario.submissions.clear()
-    site.scenario.open(deadline=NOW + timedelta(days=4))
-    site.scenario.sign(0, "decline", reason="No.")
-    steps = client_for(site.app, site.member(0).person_id).get(
-        f"/campaigns/{site.scenario.campaign_id}/steps"
-    )
-    assert "Your company has answered." in steps.text
-    assert "To do" not in steps.text
-
-
-def test_checklist_ignores_a_supplement_unless_the_company_can_sign_it(app_and_letter):
+def test_current_letter_ignores_a_supplement_unless_the_company_can_sign_it(app_and_letter):
     _, letter = app_and_letter
     scenario, supplement_id = letter.scenario, letter.start_supplement()
 
@@ -90,20 +72,15 @@ def test_checklist_ignores_a_supplement_unless_the_company_can_sign_it(app_and_l
 
 
 @pytest.mark.integration
-def test_checklist_asks_for_nothing_once_the_letter_is_issued(app_and_letter):
-    app, letter = app_and_letter
-    non_signer = client_for(app, letter.member(5).person_id)
-    steps = non_signer.get(f"/campaigns/{letter.scenario.campaign_id}/steps").text
-    assert f"{letter.letter.reference} has been issued." in steps
-    assert "To do" not in steps
-
-
-@pytest.mark.integration
 def test_email_code_session_sees_only_accessible_links(site, round_id):
     signer = link_signer.request_signer(site, round_id)
     receipt = signer.confirm(signer.start()).text
     campaign = f"/campaigns/{site.scenario.campaign_id}"
-    pages = (receipt, signer.client.get(campaign).text, signer.client.get(f"{campaign}/steps").text)
+    pages = (
+        receipt,
+        signer.client.get(campaign).text,
+        signer.client.get(f"{campaign}/steps", follow_redirects=True).text,
+    )
     assert 'aria-label="Main"' not in receipt
     for link in set(re.findall(r'(?:<a [^>]*href|role="search"[^>]*action)="(/[^"#]*)', "".join(pages))):
         response = signer.client.get(link, follow_redirects=True)

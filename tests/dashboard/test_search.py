@@ -429,7 +429,7 @@ def test_search_hits_link_to_accessible_pages(app, web_data):
         assert len(hrefs) > 3 - (act is web_data.other)
         for href in hrefs:
             path = href.replace("&amp;", "&")
-            if any(fragment in path for fragment in ("/status", "/steps", "/letters/")):
+            if any(fragment in path for fragment in ("/status", "/letter")):
                 continue  # these rows are stubs; application-wide tests follow such links
             assert client.get(path).status_code == 200, path
 

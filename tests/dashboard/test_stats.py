@@ -226,22 +226,6 @@ def test_members_cannot_open_stats_page_or_csv_files(app):
         assert "animation" not in response.text
 
 
-@pytest.mark.parametrize("visibility", list(Visibility))
-def test_vote_progress_shown_to_member_follows_round_visibility(app, visibility):
-    scenario = open_vote(visibility=visibility)
-    scenario.sign(1)
-    text = text_of(
-        page(
-            client_for_actor(app, scenario.signatories[scenario.member_ids[0]])
-            .get(f"/campaigns/{scenario.campaign_id}/steps")
-            .text
-        )
-    )
-    is_visible = "Signing progress" in text
-    assert is_visible == (visibility is not Visibility.nothing)
-    assert "Company 1" not in text
-
-
 def test_draft_works_stats_are_visible_only_to_the_owning_member(app):
     from portal.works import stats
 

@@ -130,6 +130,7 @@ def open_vote(staff: Actor, revision: drafting.RevisionView) -> signoffs.RoundVi
         letter_id=revision.letter_id,
         rule=evaluation.parse_rule(rule),
         deadline=datetime.now(UTC) + timedelta(days=8),
+        include_invited=True,
     )
 
 

@@ -58,13 +58,13 @@ def test_campaign_runs_in_browser_from_setup_to_verified_letter(
     accept_member_invitation(naoko)
 
     create_campaign_and_invite_member(sakura)
-    join_campaign(naoko)
+    open_invitation(naoko)
     upload_works_with_error(naoko, tmp_path)
     import_and_submit_works(naoko)
 
     write_letter_and_publish_revision(sakura, tmp_path)
     open_vote(sakura)
-    mark_revision_as_read(naoko)
+    read_draft(naoko)
     sign_letter(naoko, wishes)
 
     close_vote(sakura)
@@ -254,12 +254,10 @@ def accept_member_invitation(naoko: Person) -> None:
     naoko.sees("No letters yet. We will email you")
 
 
-def join_campaign(naoko: Person) -> None:
+def open_invitation(naoko: Person) -> None:
     naoko.opens_email("Takahashi Eizo Inc. is invited to take part")
     naoko.follows_email_link("/campaigns/")
     naoko.sees("A service returns clips that show our members' characters.")
-    naoko.clicks("Take part")
-    naoko.sees("Your company is taking part.")
 
 
 def upload_works_with_error(naoko: Person, folder: Path) -> None:
@@ -288,16 +286,12 @@ def import_and_submit_works(naoko: Person) -> None:
     naoko.chooses("Public")
     naoko.clicks("Submit")
     naoko.sees("3 works submitted")
-    naoko.clicks("Your tasks")
-    naoko.sees("3 works submitted.")
 
 
-def mark_revision_as_read(naoko: Person) -> None:
-    naoko.clicks("Letters")
-    naoko.clicks("Letter")
+def read_draft(naoko: Person) -> None:
+    naoko.clicks("Your letters")
+    naoko.clicks("Read draft")
     naoko.sees("Example Motion Labs", "Fable Video 2")
-    naoko.clicks("Mark as read")
-    naoko.sees("Revision marked as read.")
 
 
 def sign_letter(naoko: Person, wishes: Wishes) -> None:
@@ -387,24 +381,17 @@ def test_a_member_signs_off_in_japanese(browser: Browser, portal: RunningPortal,
 
 def sign_in_in_japanese(shota: Person) -> None:
     shota.signs_in()
-    with shota.page.expect_navigation():  # The demo has two letters.
-        letter = shota.page.locator("section.panel").filter(has_text="Fable Video 2")
-        letter.get_by_role("link", name=in_japanese("View your tasks")).click()
-    shota.sees("Your company’s tasks")
+    shota.clicks("Review and sign")
     assert "銀河ほたる動画株式会社" in shota.page.locator("header").inner_text()
 
 
 def view_works_in_japanese(shota: Person) -> None:
-    shota.clicks("Open works list")
+    shota.clicks("View list")
     shota.sees("夜汽車のリンゴ", "空飛ぶ図書館")
-    shota.clicks("Your tasks")
 
 
 def sign_letter_in_japanese(shota: Person) -> None:
     shota.clicks("Letter")
-    shota.clicks("Mark as read")
-    shota.clicks("Your tasks")
-    shota.clicks("Review and sign")
     shota.sees("銀河ほたる動画株式会社", "Review and sign")
     shota.chooses("Name us to the recipients only")
     shota.enters_password()

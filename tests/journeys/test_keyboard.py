@@ -86,9 +86,7 @@ def accept_invitation(naoko: KeyboardUser, link: str) -> None:
 
 
 def join_and_upload_works(naoko: KeyboardUser, folder: Path) -> None:
-    naoko.presses("Take part")
-    naoko.sees("Your company is taking part.")
-    naoko.presses("Works")
+    naoko.presses("Open works list")
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.uploads_file("File", table)
@@ -117,16 +115,13 @@ def edit_row_and_submit(naoko: KeyboardUser) -> None:
 
 
 def review_draft(naoko: KeyboardUser, folder: Path) -> None:
-    naoko.presses("Letters")
+    naoko.presses("Your letters")
     naoko.presses("Read draft")
     naoko.sees("Example Motion Labs")
+    naoko.presses("View comments")
     add_comment(naoko)
     propose_wording(naoko)
     propose_through_word(naoko, folder)
-    naoko.presses("Letters")
-    naoko.presses("Read draft")
-    naoko.presses("Mark as read")
-    naoko.sees("Revision marked as read.")
 
 
 def add_comment(naoko: KeyboardUser) -> None:
@@ -138,7 +133,7 @@ def add_comment(naoko: KeyboardUser) -> None:
 
 
 def sign_letter(naoko: KeyboardUser, wishes: Wishes) -> None:
-    naoko.presses("Letters")
+    naoko.presses("Your letters")
     naoko.presses("Review and sign")
     naoko.ticks("Name us publicly")
     wishes.choose("Takahashi Eizo Inc.", "public")
@@ -177,7 +172,6 @@ def test_staff_can_open_vote_by_keyboard(browser: Browser, portal: Site, screen:
     campaign_id = invite_member_to_campaign(staff)
     naoko = open_keyboard_user(browser, portal, screen)
     accept_invitation(naoko, mailed_link(portal, EMAIL))
-    naoko.presses("Take part")
     publish_first_draft(staff, campaign_id)
     sakura = open_keyboard_user(browser, portal, screen)
     sakura.opens("/sign-in")

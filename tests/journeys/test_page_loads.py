@@ -70,7 +70,7 @@ class Loads:
 def test_member_goes_from_invitation_to_signature_in_12_page_loads(
     browser: Browser, portal: Site, tmp_path: Path, wishes: Wishes
 ) -> None:
-    """Accept, take part, submit works, read the draft and sign."""
+    """Accept, submit works, read the draft and sign."""
     staff = create_staff()
     create_officer()
     campaign_id = invite_member_to_campaign(staff)
@@ -88,8 +88,7 @@ def test_member_goes_from_invitation_to_signature_in_12_page_loads(
 def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
     naoko.opens(link)
     naoko.accepts_invitation()
-    naoko.clicks("Take part")
-    naoko.clicks("Works")
+    naoko.clicks("Open works list")
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.uploads_file("File", table)
@@ -102,7 +101,7 @@ def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
 
 
 def sign_letter(naoko: Person, wishes: Wishes) -> None:
-    naoko.clicks("Letters")
+    naoko.clicks("Your letters")
     naoko.clicks("Review and sign")
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
     naoko.chooses("Name us publicly")

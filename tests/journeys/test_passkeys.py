@@ -114,8 +114,6 @@ def test_passkey_can_sign_in_sign_letter_and_be_replaced_after_loss(
     campaign_id = invite_member_to_campaign(staff)
     naoko, phone, recovery_codes = create_user_with_passkey(browser, portal)
     sign_in_with_passkey(naoko)
-    naoko.clicks("Take part")
-    naoko.sees("Your company is taking part.")
     invite_colleague_with_passkey(naoko, get_only_id(portal, "member"))
     open_vote(staff, publish_first_draft(staff, campaign_id))
     sign_letter_with_passkey(naoko, wishes)
@@ -136,7 +134,7 @@ def invite_colleague_with_passkey(naoko: Person, member_id: str) -> None:
 
 
 def sign_letter_with_passkey(naoko: Person, wishes: Wishes) -> None:
-    naoko.clicks("Letters")
+    naoko.clicks("Your letters")
     naoko.clicks("Review and sign")
     naoko.chooses("Name us publicly")
     wishes.choose("Takahashi Eizo Inc.", "public")

@@ -40,10 +40,10 @@ def test_member_comments_and_proposals_are_decided_and_shown_in_next_revision(
     )
     naoko.opens(mailed_link(portal, EMAIL))
     naoko.accepts_invitation()
-    naoko.clicks("Take part")
     revision = publish_first_draft(staff, campaign_id)
 
-    naoko.opens(f"/revisions/{revision.id}")
+    naoko.opens(f"/drafts/{revision.letter_id}/current")
+    naoko.clicks("View comments")
     add_comment(naoko)
     propose_change(naoko, FIRST, "intend to", "will")
     propose_change(naoko, SECOND, "no right", "no claim")

@@ -63,8 +63,7 @@ def test_member_and_staff_reach_quorum_without_javascript(
 def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
     naoko.opens(link)
     naoko.accepts_invitation()
-    naoko.clicks("Take part")
-    naoko.clicks("Works")
+    naoko.clicks("Open works list")
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.uploads_file("File", table)
@@ -91,11 +90,7 @@ def visit_main_pages_and_open_vote(sakura: Person) -> None:
 
 
 def read_and_sign_letter(naoko: Person, wishes: Wishes) -> None:
-    naoko.clicks("Letters")
-    naoko.clicks("Letter")
-    naoko.clicks("Mark as read")
-    naoko.sees("Revision marked as read.")
-    naoko.clicks("Letters")
+    naoko.clicks("Your letters")
     naoko.clicks("Review and sign")
     naoko.chooses("Name us publicly")
     wishes.choose("Takahashi Eizo Inc.", "public")

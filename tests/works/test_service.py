@@ -412,6 +412,8 @@ def test_operations_on_another_members_list_raise_not_found(scenario, name):
 
 @pytest.mark.parametrize("name", ["upload", "confirm", "fill", "save", "submit", "mark"])
 def test_only_campaign_participants_can_change_a_works_list(scenario, name):
+    decline = sa.text("UPDATE participation SET state = 'declined' WHERE state = 'invited'")
+    db.run(lambda session, _act: session.execute(decline).close(), scenario.staff)
     with pytest.raises(Conflict):
         operations(scenario, scenario.asked)[name](scenario.asked)
     with pytest.raises(NotFound):

@@ -5,15 +5,17 @@ from __future__ import annotations
 from typing import Any
 
 import sqlalchemy as sa
-from flask import redirect, url_for
+from flask import redirect, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.permissions import Permission
+from portal.dashboard.member_letters import find_current_stage
 from portal.dashboard.views.base import bp
 from portal.drafting import service as drafting
 from portal.evidence.service import select_any_exhibit
 from portal.letters.register.queries import select_any_sealed_issue
+from portal.signoffs.requests.stage import Stage
 from portal.web.access import route
 from portal.web.context import current_actor
 
@@ -32,15 +34,30 @@ def optional_tabs(campaign_id: str) -> Any:
     return db.fetch(_query_optional_tabs, campaign_id)[0]
 
 
+@bp.app_template_global("current_stage")
+def _find_current_stage(campaign_id: str) -> Stage | None:
+    return db.read(find_current_stage, current_actor(), campaign_id)
+
+
+def redirect_to_member_page(campaign_id: str) -> ResponseReturnValue:
+    """Redirect to the company's current letter or its comments, or to the case if it has no letter."""
+    if (stage := _find_current_stage(campaign_id)) is None:
+        return redirect(url_for("campaigns.show", campaign_id=campaign_id), 303)
+    endpoint = "drafting.discussion" if request.args.get("tab") == "comments" else "signoffs.letter"
+    return redirect(url_for(endpoint, letter_id=stage.letter_id), 303)
+
+
 @route(bp, "/campaigns/<campaign_id>/letter", Permission.letter_read)
 def letter(campaign_id: str) -> ResponseReturnValue:
     """Redirect to the text of the campaign's letter, or to the list unless there is exactly one.
 
-    For staff, supplements do not count: they have the original's text.
+    Supplements do not count: they have the original's text. A member goes to its own page for the case.
     """
     act = current_actor()
+    if not act.is_staff:
+        return redirect_to_member_page(campaign_id)
     letters = db.read(drafting.list_letters, act, campaign_id=campaign_id)
-    letters = tuple(view for view in letters if not (act.is_staff and view.supplements))
+    letters = tuple(view for view in letters if not view.supplements)
     if len(letters) != 1:
         return redirect(url_for("drafting.letters", campaign_id=campaign_id), 303)
     [only_letter] = letters

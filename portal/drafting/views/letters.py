@@ -71,7 +71,6 @@ def revision(revision_id: str) -> ResponseReturnValue:
         letter=letter_view,
         addressee=db.read(campaigns.get_campaign, act, letter_view.campaign_id).addressee,
         codes=order_languages(view.document.languages, current_language()),
-        read_at=db.read(read_confirmations.get_read_time, act, revision_id=revision_id),
         open_counts=db.read(count_open_by_passage, act, revision_id=revision_id),
     )
 

@@ -28,7 +28,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.dto import RoundView
-from portal.signoffs.requests.service import LinkView, get_granted_request
+from portal.signoffs.requests.service import LinkView, find_signer, get_granted_request
 from portal.signoffs.requests.stage import get_stage
 from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.views.links import with_link
@@ -61,15 +61,14 @@ def signer_preview(round_id: str) -> ResponseReturnValue:
 
 @route(bp, "/drafts/<letter_id>/approval.pdf", Permission.round_read)
 def stage_preview(letter_id: str) -> ResponseReturnValue:
-    """Download the same PDF at the company's current stage. A draft needs a request for comments."""
+    """Download the same PDF at the company's current stage."""
     act = current_actor()
     stage = db.read(get_own_stage, act, letter_id=letter_id)
-    if stage.round is None and act.grant is None:
-        raise NotFound
-    return _send_preview(
-        act,
-        stage.round or db.read(build_draft_terms, act, stage, db.read(get_granted_request, act).comments_due),
+    request = (
+        db.read(get_granted_request, act) if act.grant else db.fetch(find_signer, stage, act.member_id or "")
     )
+    due = request.comments_due if request else None
+    return _send_preview(act, stage.round or db.read(build_draft_terms, act, stage, due))
 
 
 @public(bp, "/sign/<token>/preview.pdf")

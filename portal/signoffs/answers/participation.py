@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
+from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -57,7 +58,40 @@ def get_own_stage(
     if round_id is not None and db.get_row(session, RollEntry, round_id, act.member_id) is None:
         raise NotFound
     stages = get_case_stages(session, act.grant.campaign_id, act.member_id) if act.grant else {}
-    return stages.get(letter_id) or get_stage(session, letter_id, act.member_id)
+    stage = stages.get(letter_id) or get_stage(session, letter_id, act.member_id)
+    if not _may_open(session, act, stage):
+        raise NotFound
+    return stage
+
+
+def list_own_stages(session: Session, act: Actor, campaign_id: str) -> list[Stage]:
+    """Return the stages of the case's letters that the acting member can open, newest first."""
+    member_id = act.member_id or ""
+    stages = dict(get_case_stages(session, campaign_id, member_id))
+    if act.grant is None:
+        for letter_id in set(drafting.list_active_letter_ids(session, campaign_id)) - set(stages):
+            letter = drafting.load_letter(session, letter_id)
+            if letter.latest and not letter.supplements:
+                stages[letter_id] = get_stage(session, letter_id, member_id)
+    return [
+        stage
+        for _, stage in sorted(stages.items(), reverse=True)
+        if (stage.round or stage.takes_comments)
+        and (act.grant is None or stage.assurance is Assurance.standard)
+        and _may_open(session, act, stage)
+    ]
+
+
+def _may_open(session: Session, act: Actor, stage: Stage) -> bool:
+    """Return True if the actor may see its company's stage.
+
+    A place on the roll or a personal link is enough. An invitation opens a draft that is out for comments.
+    """
+    if stage.round or act.grant:
+        return True
+    letter = drafting.load_letter(session, stage.letter_id)
+    is_circulating = stage.takes_comments and not letter.supplements
+    return drafting.may_read_letter(session, act, letter, or_invited=is_circulating)
 
 
 def join_letter(session: Session, act: Actor, *, letter_id: str) -> Stage:
@@ -153,11 +187,11 @@ def _open_rounds_query(member_id: str) -> sa.Select[Round]:
 
 @dataclass(frozen=True)
 class DraftPage:
-    """The letter and the request. ``has_joined`` and ``submission`` need a code, and are empty without."""
+    """The letter and any request. ``has_joined`` and ``submission`` are empty for a link without a code."""
 
     stage: Stage
     revision: drafting.RevisionView
-    request: LinkView | SignatureRequestView
+    request: LinkView | SignatureRequestView | None
     sender: Mapping[str, str]
     recipients: list[dict[str, str] | str]
     is_numbered: bool
@@ -173,18 +207,23 @@ def get_link_page(session: Session, act: Actor, *, link: LinkView) -> DraftPage:
 
 
 def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
-    """Return the page for an actor whose role comes from a request for this letter."""
+    """Return the page for a user who has entered a code or signed in."""
     stage, member_id = get_own_stage(session, act, letter_id=letter_id), act.member_id or ""
     submission = works.get_latest_submission(session, stage.campaign_id, member_id)
+    request = (
+        requests.get_granted_request(session, act)
+        if act.grant
+        else requests.find_signer(session, stage, member_id)
+    )
     return replace(
-        _build_draft_page(session, act, stage, requests.get_granted_request(session, act)),
+        _build_draft_page(session, act, stage, request),
         has_joined=campaigns.has_joined(session, stage.campaign_id, member_id),
         submission=submission if submission and submission.state != "returned" else None,
     )
 
 
 def _build_draft_page(
-    session: Session, act: Actor, stage: Stage, request: LinkView | SignatureRequestView
+    session: Session, act: Actor, stage: Stage, request: LinkView | SignatureRequestView | None
 ) -> DraftPage:
     campaign = campaigns.load_campaign(session, stage.campaign_id)
     return DraftPage(
@@ -197,7 +236,8 @@ def _build_draft_page(
         ),
         is_numbered=campaign.letter_options.numbered,
         is_open=stage.is_open(act.at),
-        has_related=len(get_case_stages(session, stage.campaign_id, request.member_id)) > 1,
+        has_related=request is not None
+        and len(get_case_stages(session, stage.campaign_id, request.member_id)) > 1,
     )
 
 

@@ -11,6 +11,7 @@ from flask import flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
@@ -46,31 +47,34 @@ def letter(letter_id: str) -> ResponseReturnValue:
         db.read(drafting.get_letter, act, letter_id=letter_id)
         return redirect(url_for("drafting.letter", letter_id=letter_id), 303)
     stage, form = db.read(participation.get_own_stage, act, letter_id=letter_id), DraftForm()
-    if act.grant is not None and not act.is_supporter:
+    if not act.is_supporter:
         if form.validate_on_submit():
             return _continue(letter_id, form)
-        if stage.round is None or act.grant.for_works or form.errors:
+        if stage.round is None or _is_for_works(act) or form.errors:
             return _render_own_page(letter_id, form)
-    if stage.round is None:
-        return redirect(url_for("drafting.letter", letter_id=letter_id), 303)
-    return redirect(url_for("signoffs.sign", round_id=stage.round.id), 303)
+    return redirect(url_for("signoffs.sign", round_id=stage.round_id), 303)
+
+
+def _is_for_works(act: Actor) -> bool:
+    return act.grant is not None and act.grant.for_works
 
 
 @bp.app_template_global("other_letters_of")
-def _list_other_letters(letter_id: str) -> list[tuple[Stage, bool, bool]]:
+def _list_other_letters(campaign_id: str, letter_id: str) -> list[tuple[Stage, bool, bool]]:
     """Return the other letters of the case for a signer, whether each is open, and if it has a supplement."""
     act = current_actor()
-    if act.grant is None or act.grant.for_works:
+    if _is_for_works(act):
         return []
-    stages = db.fetch(get_case_stages, act.grant.campaign_id, act.member_id or "")
+    stages = db.fetch(get_case_stages, campaign_id, act.member_id or "")
     parents = [db.fetch(load_letter, key).supplements for key in stages] if len(stages) > 1 else []
+    readable = stages.values() if act.grant else db.read(participation.list_own_stages, act, campaign_id)
     return [
         (
             stage,
             stage.is_open(act.at),
             any(parent and parent.round_id == stage.round_id for parent in parents),
         )
-        for stage in stages.values()
+        for stage in readable
         if stage.letter_id != letter_id and (stage.round or stage.takes_comments)
     ]
 
@@ -110,7 +114,7 @@ def _redirect_to_passage(path: str) -> ResponseReturnValue:
 
 
 def _continue(letter_id: str, form: DraftForm) -> ResponseReturnValue:
-    """Do what the holder of the request asked for."""
+    """Do what the user asked for."""
     act, task = current_actor(), LinkTask(form.task.data)
     stage = db.read(participation.get_own_stage, act, letter_id=letter_id)
     if task is LinkTask.matches:
@@ -118,14 +122,15 @@ def _continue(letter_id: str, form: DraftForm) -> ResponseReturnValue:
     if task is LinkTask.evidence:
         return redirect(url_for("evidence.offer", campaign_id=stage.campaign_id), 303)
     is_signer = act.may(Permission.signoff_place)
+    may_comment = act.may(Permission.comment_write) and not _is_for_works(act)
     try:
-        if is_signer and form.has_comment:
+        if may_comment and form.has_comment:
             return _add_comment(form)
-        if is_signer and form.passage.data:
+        if may_comment and form.passage.data:
             with suppress(Conflict):  # A reply can still be read after signing has closed.
                 db.run(participation.join_letter, act, letter_id=letter_id)
             return _redirect_to_passage(form.passage.data)
-        if is_signer and task is LinkTask.comment:
+        if may_comment and task is LinkTask.comment:
             db.run(participation.join_letter, act, letter_id=letter_id)
             return redirect(url_for("drafting.revision", revision_id=stage.revision_id), 303)
     except PortalError as error:

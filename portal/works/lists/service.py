@@ -437,7 +437,8 @@ def open_list_for_editing(
 
 def lock_or_create_list(session: Session, act: Actor, campaign_id: str, member_id: str) -> WorksList:
     """Lock and return a participant's list in any state, creating it if necessary. For this package only."""
-    campaigns.require_joined(session, campaign_id, member_id)
+    campaigns.require_joined(session, campaign_id, member_id, or_invited=True)
+    campaigns.ensure_joined(session, act, campaign_id, member_id)
     row = read_list(session, campaign_id, member_id)
     if row is None:
         row = WorksList(

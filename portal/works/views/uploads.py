@@ -89,7 +89,7 @@ def start_import(
     scope = member_scope(act, campaign_id)
     # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a
     # transaction, because it can take seconds.
-    db.fetch(campaigns.require_joined, **scope)
+    db.fetch(campaigns.require_joined, **scope, or_invited=True)
     if not spreadsheet.is_small_file(data) and len(data) <= spreadsheet.MAX_BYTES:
         digest = current_temp_files().put(data)
         return redirect_to_task(

@@ -101,7 +101,7 @@ def test_member_page_queries_do_not_grow_with_number_of_answers(campaign, visibi
 
     def count_page_queries():
         with count_queries() as counted:
-            for path in (f"/campaigns/{scenario.campaign_id}/steps", f"/rounds/{scenario.round.id}/sign"):
+            for path in ("/", f"/rounds/{scenario.round.id}/sign"):
                 assert client.get(path).status_code == 200
         return counted
 

@@ -92,11 +92,9 @@ def test_departed_member_keeps_text_answer_and_receipt_and_can_withdraw(site):
     assert "Example Motion Labs" in page
     assert "answer: </strong>Signed" in page
     assert f'href="{round_path}/withdraw"' in page
-    steps = site.get(signatory, f"{home}/steps")
-    assert "Your company has answered." in steps
-    assert f'href="{round_path}/sign"' in steps
+    assert f'href="/drafts/{scenario.letter_id}/current"' in site.get(signatory, "/")
     assert_links_work(
-        site, signatory, f"{round_path}/sign", receipt_path, f"{round_path}/withdraw", f"{home}/steps", home
+        site, signatory, f"{round_path}/sign", receipt_path, f"{round_path}/withdraw", "/", home
     )
     site.post(signatory, f"{round_path}/withdraw")
     assert "after the letter was given a reference number. The letter is unchanged" in site.get(

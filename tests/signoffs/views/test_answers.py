@@ -232,9 +232,8 @@ def test_returned_letter_is_shown_to_member_as_being_revised(site):
     for n in range(2):
         site.post(site.member(n), path, **SIGN)
     site.post(site.scenario.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
-    steps = f"/campaigns/{site.scenario.campaign_id}/steps"
     assert "An officer of the association will countersign" in site.get(signatory, path)
-    assert "Your company has answered." in site.get(signatory, steps)
+    assert "Signed. We will email you" in site.get(signatory, "/")
     db.run(
         signoffs.return_letter_to_drafting,
         site.scenario.officers[0],
@@ -249,9 +248,9 @@ def test_returned_letter_is_shown_to_member_as_being_revised(site):
         "can withdraw",
     ):
         assert unexpected not in page
-    page = site.get(signatory, steps)
+    page = site.get(signatory, "/")
     assert "The letter is being revised." in page
-    assert "Your company has answered." not in page
+    assert "Signed. We will email you" not in page
 
 
 @pytest.mark.integration

@@ -644,10 +644,7 @@ def test_claim_pages_reveal_nothing_about_the_other_member(app):
     claims = f"{home}/claims"
     key = re.search(r'name="key" value="(\w+)"', member_client.get(claims).text)[1]
     detail = f"{claims}/{key}"
-    pages = [
-        member_client.get(page).text
-        for page in (home, claims, detail, f"/campaigns/{scenario.campaign_id}/steps")
-    ]
+    pages = [member_client.get(page).text for page in (home, claims, detail, "/")]
     assert "Another member has also listed this work." in pages[2]
 
     def answer(client, **fields):
