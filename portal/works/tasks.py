@@ -234,11 +234,12 @@ def make_error_report_handler(files: TempFileStore) -> TaskHandler:
 
 
 def enqueue_confirm_upload(
-    session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: str, add: bool
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: str, add: bool, consent: str = ""
 ) -> str | None:
     """Enqueue confirming a large upload and return the task ID. For a small one, just return None.
 
-    *shown* and *add* are as in `uploads.confirm_upload`, which repeats the checks.
+    *shown* and *add* are as in `uploads.confirm_upload`, which repeats the checks. With *consent*, the task
+    also submits the list, unless it has invalid rows.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
     upload = uploads.get_upload_preview(session, act, campaign_id=campaign_id, member_id=member_id).upload
@@ -248,10 +249,10 @@ def enqueue_confirm_upload(
         session,
         act,
         kind=CONFIRM_UPLOAD_TASK,
-        key=f"{CONFIRM_UPLOAD_TASK}:{campaign_id}:{member_id}:{shown}:{add}",
+        key=f"{CONFIRM_UPLOAD_TASK}:{campaign_id}:{member_id}:{shown}:{add}:{consent}",
         title=msg("Import works from “%(name)s”", name=upload.file_name),
         steps=(TaskStep(msg("Import works")),),
-        payload={"campaign_id": campaign_id, "member_id": member_id, "shown": shown, "add": add},
+        payload={"campaign_id": campaign_id, "member_id": member_id, "shown": shown, "add": add, "consent": consent},
         onward=NextLink(f"/campaigns/{campaign_id}/works", msg("View works list")),
     )
 
@@ -261,7 +262,13 @@ def run_confirm_upload(_act: Actor, payload: Mapping[str, Any], progress: TaskPr
     progress.step(0)
 
     def finish(session: Session, act: Actor) -> LazyMessage:
-        return import_message(uploads.confirm_upload(session, act, **payload), add=payload["add"])
+        scope = {"campaign_id": payload["campaign_id"], "member_id": payload["member_id"]}
+        count = uploads.confirm_upload(session, act, **scope, shown=payload["shown"], add=payload["add"])
+        if not payload.get("consent"):
+            return import_message(count, add=payload["add"])
+        if lists.get_works_list(session, act, **scope).to_mend:
+            return msg("Fix or remove the rows with errors, then submit the list.")
+        return submission_message(submissions.submit_list(session, act, **scope, consent=payload["consent"]))
 
     return TaskResult(finish)
 

@@ -126,7 +126,7 @@ def adopt_upload(
 ) -> AdoptedUpload:
     """Replace the member's works list with the previewed upload *shown*, and submit it.
 
-    A long list, or one with invalid rows, is left as a draft for the member to submit. Raises `Conflict` if
+    A background task does this for a long list. One with invalid rows stays a draft. Raises `Conflict` if
     the letter's current stage is over or has no schedule of works.
     """
     require_permission(act, Permission.works_submit, member_id=act.member_id)
@@ -137,26 +137,33 @@ def adopt_upload(
     campaign_id, member_id = stage.campaign_id, act.member_id or ""
     reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
     previous = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    consent = get_default_listing(session, previous)
     task_id = works_tasks.enqueue_confirm_upload(
-        session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=False
+        session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=False, consent=consent
     )
     if task_id is None:
         works.confirm_upload(session, act, campaign_id=campaign_id, member_id=member_id, shown=shown)
-    draft = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
-    if task_id is not None or draft.to_mend:
-        if stage.round is not None:
-            _notify_if_signed(session, act, stage.round, member_id, shown)
+    has_errors = previous.upload is not None and previous.upload.left_out > 0
+    if has_errors and stage.round is not None:
+        _notify_if_signed(session, act, stage.round, member_id, shown)
+    if has_errors or task_id is not None:
         return AdoptedUpload(campaign_id, task_id)
-    # A first list has no limit of its own, so that the signer's listing choice decides. A draft that was
-    # copied from an earlier case has that case's limit.
-    is_limited = draft.submission or (
-        previous.version
-        and find_reuse_limit(session, member_id, campaign_id) not in {None, works.WorkListing.public}
-    )
-    consent = draft.consent if is_limited else works.WorkListing.public
     works.submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent)
     confirmation.report_unsigned_list(session, act, campaign_id=campaign_id, member_id=member_id)
     return AdoptedUpload(campaign_id, submitted=True)
+
+
+def get_default_listing(session: Session, saved: works.ListView) -> works.WorkListing:
+    """Return the listing with which to submit a list when the member is not asked for one.
+
+    A first list has no limit of its own, so that the signer's listing choice decides. A draft that was
+    copied from an earlier case has that case's limit.
+    """
+    is_limited = saved.submission or (
+        saved.version
+        and find_reuse_limit(session, saved.member_id, saved.campaign_id) not in {None, works.WorkListing.public}
+    )
+    return saved.consent if is_limited else works.WorkListing.public
 
 
 def _notify_if_signed(session: Session, act: Actor, view: RoundView, member_id: str, upload_id: str) -> None:

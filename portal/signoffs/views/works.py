@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import render_template, request
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -24,9 +24,9 @@ from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
 from portal.works import service as works
 from portal.works.fields.schema import WORKS_SCHEMA
-from portal.works.formats.spreadsheet import MAX_BYTES, ReadError
+from portal.works.formats.spreadsheet import MAX_BYTES, ReadError, is_small_file
 from portal.works.forms import ConfirmUploadForm, WorksFileForm
-from portal.works.views.base import redirect_to_task
+from portal.works.views.base import member_scope, redirect_to_task
 from portal.works.views.uploads import apply_changed_settings, start_import
 
 
@@ -79,7 +79,14 @@ def signed_list(campaign_id: str, signoff: SignoffView) -> works.SubmissionView 
 @route(bp, "/rounds/<round_id>/works", Permission.works_upload, methods=("GET", "POST"))
 def upload_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
     """Upload a works list and preview it. The current list is unchanged until the upload is confirmed."""
-    act, form = current_actor(), WorksFileForm()
+    return respond_to_upload(WorksFileForm(), round_id=round_id, letter_id=letter_id)
+
+
+def respond_to_upload(
+    form: WorksFileForm, *, round_id: str | None, letter_id: str | None = None, may_skip_preview: bool = False
+) -> ResponseReturnValue:
+    """Read the form's file, or ask for one. With *may_skip_preview*, the signing form can show its works."""
+    act = current_actor()
     stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
     if not stage.is_open(act.at):
         return _explain_closed(stage)
@@ -87,17 +94,15 @@ def upload_works(round_id: str | None = None, letter_id: str | None = None) -> R
         raise Conflict(campaigns.NO_WORKS_MESSAGE)
     if form.validate_on_submit():
         db.run(participation.join_letter, act, letter_id=stage.letter_id)
-        upload = form.file.data
+        name, data = get_upload_name(form.file.data), form.file.data.read(MAX_BYTES + 1)
         try:
-            return start_import(
-                act,
-                stage.campaign_id,
-                get_upload_name(upload),
-                upload.read(MAX_BYTES + 1),
-                allow_submitted=True,
-            )
+            response = start_import(act, stage.campaign_id, name, data, allow_submitted=True)
         except ReadError as error:
             form.problems = (FieldError("file", error.sentence),)
+        else:
+            if may_skip_preview and is_small_file(data) and _import_if_certain(stage.campaign_id):
+                return redirect(url_for("signoffs.sign", round_id=round_id, _anchor="answer"), 303)
+            return response
     page = render_template(
         "signoffs/sign_works.html",
         stage=stage,
@@ -106,6 +111,20 @@ def upload_works(round_id: str | None = None, letter_id: str | None = None) -> R
         delegates=act.may(Permission.signoff_place) and stage.assurance is Assurance.standard,
     )
     return page, form.status_code
+
+
+def _import_if_certain(campaign_id: str) -> bool:
+    """Save the pending upload as the list, if it replaces nothing and its preview has nothing to report."""
+    act = current_actor()
+    scope = member_scope(act, campaign_id)
+    preview = db.read(works.get_upload_preview, act, **scope)
+    report = preview.report
+    is_complete = 0 < report.imported == report.total and all(report.fields)
+    has_doubts = report.guessed or report.notices or report.questions or report.warnings or preview.repeated
+    if has_doubts or not is_complete or db.read(works.get_works_list, act, **scope).version:
+        return False
+    db.run(works.confirm_upload, act, **scope, shown=preview.upload.id)
+    return True
 
 
 def _explain_closed(stage: Stage) -> ResponseReturnValue:

@@ -1,0 +1,103 @@
+"""Submit the works that a signing form shows: typed titles, a saved list or an earlier case's list."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.signoffs.answers.participation import get_default_listing, get_own_stage, join_letter
+from portal.signoffs.schedule.earlier_lists import copy_earlier_list
+from portal.works import service as works
+from portal.works.fields.columns import WorkField
+from portal.works.fields.validation import WorkColumns, parse_work_columns
+from portal.works.lists import service as lists
+from portal.works.lists.earlier_restrictions import inherit_listings
+
+
+class UnseenListError(StaleDataError):
+    """The company has a list that the form did not show."""
+
+    def __init__(self) -> None:
+        super().__init__(msg("The list has changed since you opened it. Review it and try again."))
+
+
+@dataclass(frozen=True)
+class ListEntry:
+    """The works part of a signing form.
+
+    ``shown`` is the digest of the submission, or the version of the saved list, that the form displayed.
+    ``earlier_id`` is the submission from another case that the signer chose to reuse.
+    """
+
+    titles: str
+    shown: str
+    earlier_id: str
+
+
+def parse_titles(text: str) -> list[works.WorkRow]:
+    """Return a work for each distinct line. Raises `ValidationError` for a line that cannot be a title."""
+    lines = {number: line for number, line in enumerate(text.splitlines(), 1) if line.strip()}
+    numbers, problems = list(lines), []
+    rows, _valid = parse_work_columns(
+        {WorkField("title"): list(lines.values())},
+        numbers,
+        lambda index, _column, error: problems.append(
+            FieldError("works_titles", msg("%(what)s (line %(line)s)", what=error, line=numbers[index]))
+        ),
+    )
+    if problems:
+        raise ValidationError(problems)
+    return list({row.title: row for row in rows}.values())
+
+
+def is_submitted_by_signing(saved: works.ListView) -> bool:
+    """Return True for a list that is ready. One that was returned or has errors must be corrected first."""
+    return saved.state == "draft" and saved.count > 0 and not saved.to_mend
+
+
+def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntry) -> str | None:
+    """Submit the list with the typed titles added. Return its digest, or None if nothing was submitted.
+
+    Raises `UnseenListError` rather than submit or change a list that the form did not show.
+    """
+    stage = get_own_stage(session, act, round_id=round_id)
+    if stage.round_id != round_id or not stage.is_open(act.at) or not stage.collects_works:
+        return None
+    campaign_id, member_id = stage.campaign_id, act.member_id or ""
+    rows = parse_titles(entry.titles)
+    if not (rows or entry.earlier_id or lists.read_list(session, campaign_id, member_id)):
+        return None
+    join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.
+    lists.lock_or_create_list(session, act, campaign_id, member_id)
+    saved = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    submission = None if saved.open else saved.submission
+    if submission and not rows:
+        return None  # The sign-off itself checks that this submission was shown.
+    if entry.earlier_id and not submission:
+        copy_earlier_list(session, act, letter_id=stage.letter_id, shown=entry.earlier_id, submit=False)
+        saved = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+        consent = saved.consent
+    elif saved.count and entry.shown != (submission.digest if submission else str(saved.version)):
+        raise UnseenListError
+    else:
+        consent = get_default_listing(session, saved)
+    if not (rows and _add_works(session, act, saved, rows)) and not is_submitted_by_signing(saved):
+        return None
+    return works.submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent).digest
+
+
+def _add_works(session: Session, act: Actor, saved: works.ListView, rows: Sequence[works.WorkRow]) -> bool:
+    """Add the titles that the list lacks, with any restriction that they last had. Return False if none."""
+    campaign_id, member_id = saved.campaign_id, saved.member_id
+    listed = set(lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id).fields["title"])
+    consents = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows(rows))
+    new = [replace(row, consent=consent) for row, consent in zip(rows, consents, strict=True) if row.title not in listed]
+    if new:
+        lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
+        works.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=new, add=True)
+    return bool(new)

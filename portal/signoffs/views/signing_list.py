@@ -1,0 +1,80 @@
+"""The works part of the signing form."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.permissions import Permission
+from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError
+from portal.signoffs.answers.participation import get_default_listing
+from portal.signoffs.answers.service import is_answer_recorded
+from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
+from portal.signoffs.disclosure.matcher import TermKind
+from portal.signoffs.forms.answers import NO_LIST, SignoffForm
+from portal.signoffs.schedule import signing_list
+from portal.signoffs.views.base import bp
+from portal.web.context import current_actor
+from portal.works import service as works
+from portal.works.fields.work import LISTING_LABELS
+from portal.works.lists.service import read_list
+from portal.works.views.base import member_scope
+
+
+def submit_works(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -> None:
+    """Submit the works in an approval's form, and bind the form to that submission.
+
+    Raises `ConfirmationRequiredError` if the signer must first see something that the form could not show,
+    or used a passkey, which is bound to the page without the list.
+    """
+    earlier_id = "" if form.works_choice.data == NO_LIST else form.works_choice.data or ""
+    if not form.approves or not (form.shown_list.data or earlier_id):
+        return
+    if db.fetch(is_answer_recorded, round_id, act.member_id or "", form.key.data or ""):
+        return
+    entry = signing_list.ListEntry(form.works_titles.data or "", form.shown_list.data or "", earlier_id)
+    try:
+        digest = db.run(signing_list.submit_entry, act, round_id=round_id, entry=entry)
+    except signing_list.UnseenListError as error:
+        if signs and form.earlier.data == UNSEEN:
+            raise ConfirmationRequiredError from error
+        raise
+    if digest:
+        form.submission.data, form.works_titles.data = digest, ""
+        if signs and (form.passkey.data or _has_unseen_effect(db.read(load_signing_page, act, source=round_id), form)):
+            form.passkey.data = ""
+            raise ConfirmationRequiredError
+
+
+def _has_unseen_effect(page: SigningPage, form: SignoffForm) -> bool:
+    """Return True if an annex marks one of the works, or the text mentions one that may be withheld."""
+    assert page.own is not None
+    consents, mentions = form.get_consents(), (*page.mentions.in_text, *page.mentions.possible)
+    withholds = {consents["naming"], consents["listing"], *page.own.counts} != {"public"}
+    return bool(page.own.marked) or (withholds and any(item.kind is not TermKind.company for item in mentions))
+
+
+@bp.app_template_global("describe_saved_list")
+def _describe_saved_list(campaign_id: str) -> dict[str, Any] | None:
+    """Return the values that show the company's unsubmitted list, or None if it has none."""
+    act = current_actor()
+    scope = member_scope(act, campaign_id)
+    saved = db.fetch(read_list, **scope) and db.read(works.get_works_list, act, **scope)
+    if not saved or not (saved.count or saved.to_mend):
+        return None
+    listing = db.fetch(get_default_listing, saved)
+    return {
+        "list": saved,
+        "is_ready": signing_list.is_submitted_by_signing(saved),
+        "titles": [numbered.row.title for numbered in db.read(works.get_draft_page, act, **scope).rows],
+        "limit": None if listing is works.WorkListing.public else LISTING_LABELS[listing],
+    }
+
+
+@bp.app_template_global("has_shared_works")
+def _has_shared_works(campaign_id: str) -> bool:
+    """Return True if another member also lists a work of the user's company."""
+    act = current_actor()
+    may_read = act.member_id and act.may(Permission.claim_read)
+    return bool(may_read and db.read(works.list_own_claims, act, **member_scope(act, campaign_id)))
