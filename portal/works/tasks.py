@@ -234,7 +234,14 @@ def make_error_report_handler(files: TempFileStore) -> TaskHandler:
 
 
 def enqueue_confirm_upload(
-    session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: str, add: bool, consent: str = ""
+    session: Session,
+    act: Actor,
+    *,
+    campaign_id: str,
+    member_id: str,
+    shown: str,
+    add: bool,
+    consent: str = "",
 ) -> str | None:
     """Enqueue confirming a large upload and return the task ID. For a small one, just return None.
 
@@ -252,7 +259,13 @@ def enqueue_confirm_upload(
         key=f"{CONFIRM_UPLOAD_TASK}:{campaign_id}:{member_id}:{shown}:{add}:{consent}",
         title=msg("Import works from “%(name)s”", name=upload.file_name),
         steps=(TaskStep(msg("Import works")),),
-        payload={"campaign_id": campaign_id, "member_id": member_id, "shown": shown, "add": add, "consent": consent},
+        payload={
+            "campaign_id": campaign_id,
+            "member_id": member_id,
+            "shown": shown,
+            "add": add,
+            "consent": consent,
+        },
         onward=NextLink(f"/campaigns/{campaign_id}/works", msg("View works list")),
     )
 

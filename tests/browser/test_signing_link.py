@@ -59,8 +59,6 @@ def test_sign_button_is_visible_on_phone_and_signs_without_javascript(
         expect(page.get_by_label("Do not name us")).to_be_checked()
         page.get_by_label("Your job title").press("Enter")  # This must sign, not switch the language.
         enter_code(page, "Confirm and sign")
-        page.get_by_label("Sign without a works list").check()
-        page.get_by_role("button", name="Confirm and sign").click()
         page.get_by_text("Your answer has been recorded.").wait_for()
 
 

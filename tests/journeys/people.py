@@ -73,8 +73,8 @@ class Person:
         self.page.get_by_label(name, exact=not begins).check()
 
     def accepts_missing_works(self) -> None:
-        """Agree to sign without a list or to issue an empty annex, if the page asks."""
-        for box in self.page.locator("#no-list, #accept_empty_annex").all():
+        """Agree to issue an empty annex, if the page asks."""
+        for box in self.page.locator("#accept_empty_annex").all():
             box.check()
 
     def picks(self, label: str, option: str) -> None:

@@ -62,8 +62,6 @@ def test_each_voting_decision_can_be_submitted_by_keyboard(
     if approves:
         user.ticks("Name us to the recipients only")
         wishes.choose("銀河ほたる動画株式会社", "addressee")
-        if user.page.locator("#no-list").count():
-            user.ticks("Sign without a works list")
     if decision != "Sign":
         user.goes_to(
             user.page.get_by_text(user.translate("Other answers")).element_handle(), "the other answers"

@@ -138,7 +138,6 @@ def sign_letter_with_passkey(naoko: Person, wishes: Wishes) -> None:
     naoko.clicks("Review and sign")
     naoko.chooses("Name us publicly")
     wishes.choose("Takahashi Eizo Inc.", "public")
-    naoko.accepts_missing_works()
     # The form can approve or decline, so the passkey does not submit it.
     naoko.page.get_by_role("button", name="Confirm with passkey").click()
     naoko.page.get_by_text("Identity confirmed. You can now submit the form.").wait_for()

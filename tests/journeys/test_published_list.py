@@ -93,8 +93,6 @@ def test_letter_cites_published_list_with_confirmed_matches_of_named_members(ins
     status = staff.open_page(review).submit_form(cites_list="y", send="1").path
     confirmation = sign_from_new_browser(sam, wishes, "public")
     assert re.search("Up to 2 of your works will be marked.* Salt Meadow Copper Moon Only", confirmation)
-    assert "left out while ownership is unresolved" in confirmation
-    assert "Check for ownership claims" in confirmation
     assert "1 of your works will be marked" in sign_from_new_browser(aiko, wishes, "unnamed")
     press(officer.open_page(status), "Countersign and issue")
     run_worker(app)

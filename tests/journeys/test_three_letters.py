@@ -99,9 +99,6 @@ def approve(journey, user):
 
 def sign_without_list(journey, user):
     approve(journey, user)
-    expect(user.find_field("Sign without a works list")).not_to_be_checked()
-    user.tick("Sign without a works list")
-    user.press("Confirm and sign")
     user.see(RECEIPT)
 
 
@@ -173,7 +170,7 @@ def run_copy(journey, secretary):
         user = open_request(journey, company, f"Please review and sign: {COPY}")
         approve(journey, user)
         offer = re.compile(rf"Use the list that your company sent on .+ \({len(company.works)} works?\)")
-        user.page.get_by_role("radio", name=offer).check()
+        user.page.get_by_role("checkbox", name=offer).check()
         user.press("Confirm and sign")
         user.see(RECEIPT)
         check_counts(user, REUSE_LIST)

@@ -6,8 +6,6 @@ def read_submission(button) -> tuple[str | None, dict[str, str]]:
     (form,) = button.xpath("//form[@id=$id]", id=button.get("form", "")) or button.xpath("ancestor::form")
     values = dict(form.form_values()) if "formnovalidate" in button.attrib else choose_naming(form)
     own = {button.get("name"): button.get("value")} if button.get("name") else {}
-    if "asks_list" in own:  # Unless a test chooses otherwise, a signer without a list signs without one.
-        values.setdefault("works_choice", "none")
     return button.get("formaction") or form.action, values | own
 
 

@@ -44,6 +44,7 @@ from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import build_round_view
+from portal.signoffs.schedule.earlier_lists import find_earlier_list
 from portal.works import service as works
 
 UNSEEN: Final = "unseen"
@@ -112,7 +113,7 @@ def submit_answer(
 
     A link's form may leave *title* empty to keep the one declared before. *earlier* is empty for a client
     that chooses every consent itself. Raises `ConfirmationRequiredError`, and the errors of `submit_signoff`.
-    With *asks_list*, a company without a works list must first choose to sign without one.
+    With *asks_list*, a link's signer must first see an earlier list that the company could reuse.
     *seen_answer* is the id of the company's last sign-off when the page was shown, or "none". If it is given,
     a colleague's later, different decision raises `StaleDataError`.
     """
@@ -124,7 +125,7 @@ def submit_answer(
         view = build_round_view(session, row)
         if seen_answer:
             _require_answer_seen(session, act, view, member_id, seen_answer, answer)
-        must_choose = asks_list and not act.is_supporter and _needs_list_choice(session, view, member_id)
+        must_choose = asks_list and earlier == UNSEEN and _has_list_to_offer(session, act, view, member_id)
         if (
             approves
             and earlier
@@ -152,14 +153,15 @@ def _require_answer_seen(
         raise StaleDataError(ANSWER_CHANGED_MESSAGE)
 
 
-def _needs_list_choice(session: Session, view: RoundView, member_id: str) -> bool:
-    """Return True if the company has no list to sign, unless it has signed without one in this case."""
-    if not has_schedule(view.frame):
+def _has_list_to_offer(session: Session, act: Actor, view: RoundView, member_id: str) -> bool:
+    """Return True if the company could reuse a list, unless it has submitted one or signed in this case."""
+    if act.is_supporter or not has_schedule(view.frame):
         return False
-    latest = works.get_latest_submission(session, view.campaign_id, member_id)
-    if latest is not None:
-        return latest.state == "returned"
-    return "listing" not in (get_earlier_consents(session, view, member_id) or {})
+    return (
+        works.get_latest_submission(session, view.campaign_id, member_id) is None
+        and "listing" not in (get_earlier_consents(session, view, member_id) or {})
+        and find_earlier_list(session, act, campaign_id=view.campaign_id, member_id=member_id) is not None
+    )
 
 
 def _needs_confirmation(

@@ -161,7 +161,8 @@ def get_default_listing(session: Session, saved: works.ListView) -> works.WorkLi
     """
     is_limited = saved.submission or (
         saved.version
-        and find_reuse_limit(session, saved.member_id, saved.campaign_id) not in {None, works.WorkListing.public}
+        and find_reuse_limit(session, saved.member_id, saved.campaign_id)
+        not in {None, works.WorkListing.public}
     )
     return saved.consent if is_limited else works.WorkListing.public
 

@@ -99,6 +99,8 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     key = HiddenField()
     asks_list = HiddenField()  # Sent by the page's button, so released clients are not asked to choose.
     works_choice = HiddenField()  # Without a list: `NO_LIST`, or the id of the submission to reuse.
+    shown_list = HiddenField()  # See `ListEntry`. Without it, signing leaves a saved list alone.
+    works_titles = TextAreaField(_l("Your works, one title per line"), validators=[Length(max=8_000)])
     decision = RadioField(
         _l("Your company’s answer"),
         choices=[
@@ -180,7 +182,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
         """The labels and values of what was entered, as far as it applies to the selected decision."""
         fields = [
             self.decision,
-            *([self.naming] if self.approves else []),
+            *([self.naming, self.works_titles] if self.approves else []),
             self.title,
             self.english_title,
             self.latin_name,

@@ -8,6 +8,7 @@ from typing import Final
 
 from flask_babel import gettext as _
 from flask_babel import lazy_gettext as _l
+from flask_wtf.file import FileField
 from wtforms import HiddenField, SelectField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length
 
@@ -19,6 +20,7 @@ from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.forms.answers import SignoffForm
 from portal.web.form_recovery import SavedForm, load_saved_form
 from portal.web.forms import Form
+from portal.web.imports import TABLE_FILE_TYPES
 
 
 class LinkTask(StrEnum):
@@ -35,7 +37,9 @@ class LinkTask(StrEnum):
     view = "view"
 
 
-_UNREPEATED_FIELDS: Final = frozenset({"csrf_token", "email_code", "password", "code", "passkey", "logo"})
+_UNREPEATED_FIELDS: Final = frozenset(
+    {"csrf_token", "email_code", "password", "code", "passkey", "logo", "file"}
+)
 
 
 class CodeForm(Form):
@@ -64,6 +68,8 @@ class LinkForm(CodeForm, SignoffForm):
     """An answer given through a personal link."""
 
     earlier = HiddenField(filters=[lambda earlier: earlier or UNSEEN])
+    file = FileField(_l("Works list"), render_kw={"accept": TABLE_FILE_TYPES})
+    """Sent with the code, because nothing is stored before it."""
 
 
 class ResumeForm(CodeForm):

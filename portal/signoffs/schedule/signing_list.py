@@ -88,15 +88,23 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
         consent = get_default_listing(session, saved)
     if not (rows and _add_works(session, act, saved, rows)) and not is_submitted_by_signing(saved):
         return None
-    return works.submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent).digest
+    return works.submit_list(
+        session, act, campaign_id=campaign_id, member_id=member_id, consent=consent
+    ).digest
 
 
 def _add_works(session: Session, act: Actor, saved: works.ListView, rows: Sequence[works.WorkRow]) -> bool:
     """Add the titles that the list lacks, with any restriction that they last had. Return False if none."""
     campaign_id, member_id = saved.campaign_id, saved.member_id
-    listed = set(lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id).fields["title"])
+    listed = set(
+        lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id).fields["title"]
+    )
     consents = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows(rows))
-    new = [replace(row, consent=consent) for row, consent in zip(rows, consents, strict=True) if row.title not in listed]
+    new = [
+        replace(row, consent=consent)
+        for row, consent in zip(rows, consents, strict=True)
+        if row.title not in listed
+    ]
     if new:
         lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
         works.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=new, add=True)

@@ -54,10 +54,10 @@ from portal.signoffs.preconditions import (
 )
 from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.frame import get_assurance
-from portal.signoffs.schedule.earlier_lists import copy_for_signing
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
 from portal.signoffs.views.receipts import redirect_to_thanks
+from portal.signoffs.views.signing_list import submit_works
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
@@ -119,8 +119,10 @@ def keep_answer(round_id: str, form: SignoffForm) -> ResponseReturnValue | None:
 
 def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseReturnValue:
     """Prepare or record the answer in a validated form. Otherwise ask to confirm it, or show the errors."""
+    prepares = request.form.get("do") == "prepare"
     try:
-        if request.form.get("do") == "prepare":
+        submit_works(act, round_id, form, signs=not prepares)
+        if prepares:
             db.run(
                 service.prepare_answer,
                 act,
@@ -131,8 +133,6 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
             unsent_answers.discard_answer(act.member_id)
             notice = msg("Answer prepared. Your company’s signers will be notified.")
             return flash_and_redirect(notice, "signoffs.sign", round_id=round_id)
-        if form.approves and form.works_choice.data not in (None, "", NO_LIST):
-            _reuse_list(act, round_id, form)
         receipt = db.run(
             submit_answer,
             form.verify_step_up(),
@@ -153,20 +153,6 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
         return _render_unrecorded(act, round_id, form, error)
     unsent_answers.discard_answer(act.member_id)
     return redirect_to_thanks(receipt.signoff.id)
-
-
-def _reuse_list(act: Actor, round_id: str, form: SignoffForm) -> None:
-    """Submit the earlier list that the signer chose, and bind the form to the copy.
-
-    Raises `ConfirmationRequiredError` if the signer has yet to see which of its works an annex marks, or used
-    a passkey, which is bound to the page without the list.
-    """
-    if digest := db.run(copy_for_signing, act, round_id=round_id, shown=form.works_choice.data):
-        form.submission.data = digest
-        page = db.read(load_signing_page, act, source=round_id)
-        if form.passkey.data or (page.own and page.own.marked):
-            form.passkey.data = ""
-            raise ConfirmationRequiredError
 
 
 def _render_unrecorded(
@@ -282,8 +268,6 @@ def _prepare_form(page: SigningPage, form: SignoffForm) -> None:
         form.decision.choices = [
             choice for choice in form.decision.choices if choice[0] in SUPPORTER_DECISIONS
         ]
-    if page.own and not page.own.has_submitted and "listing" in (page.own.context.last_consents or {}):
-        form.works_choice.data = form.works_choice.data or NO_LIST
     if page.own and form.entered_latin_name is None:
         form.latin_name.data = page.own.latin_name
     if page.own and form.entered_person is None:

@@ -25,6 +25,7 @@ from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.forms.links import LinkForm, LinkTask, ResumeForm
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.service import LinkView
+from portal.signoffs.schedule.signing_list import parse_titles
 from portal.signoffs.views import drafts, link_auth
 from portal.signoffs.views.answers import (
     comment,
@@ -35,12 +36,15 @@ from portal.signoffs.views.answers import (
 )
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.company_names import confirm_name
+from portal.signoffs.views.works import respond_to_upload
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
 from portal.web.csrf import needs_emailed_code
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_settings
 from portal.web.parameters import validate_local_path
+from portal.works.formats.spreadsheet import MAX_BYTES
+from portal.works.forms import WorksFileForm
 
 _MAX_BODY_BYTES = 100_000
 
@@ -84,7 +88,7 @@ def link(opened: LinkView, token: str) -> ResponseReturnValue:
     return _render_if_unready(opened, token, form) or link_auth.send_code(opened, token, form)
 
 
-@public(bp, "/sign/<token>/code", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES)
+@public(bp, "/sign/<token>/code", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES + MAX_BYTES)
 @needs_emailed_code
 @with_link
 def link_code(opened: LinkView, token: str) -> ResponseReturnValue:
@@ -111,6 +115,11 @@ def _continue_signed_in(link_view: LinkView, form: LinkForm) -> ResponseReturnVa
         return comment(round_id)
     if form.task.data == LinkTask.company:
         return confirm_name(round_id)
+    if form.task.data == LinkTask.works and form.file.data and form.validate():
+        upload = WorksFileForm()
+        return keep_answer(round_id, form) or respond_to_upload(
+            upload, round_id=round_id, may_skip_preview=True
+        )
     if form.task.data != LinkTask.sign:
         return keep_answer(round_id, form) or _redirect_to_task(link_view, LinkTask(form.task.data))
     if wants_to_edit(form) or not form.validate() or request.form.get("do") == "resend":
@@ -147,6 +156,7 @@ def _render_if_unready(link_view: LinkView, token: str, form: LinkForm) -> Respo
         return _render_letter(link_view, token, form)
     try:
         if form.task.data == LinkTask.sign:
+            parse_titles(form.works_titles.data or "" if form.approves else "")
             db.read(
                 check_link_answer,
                 current_actor(),

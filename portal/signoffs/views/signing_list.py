@@ -42,7 +42,9 @@ def submit_works(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -
         raise
     if digest:
         form.submission.data, form.works_titles.data = digest, ""
-        if signs and (form.passkey.data or _has_unseen_effect(db.read(load_signing_page, act, source=round_id), form)):
+        if signs and (
+            form.passkey.data or _has_unseen_effect(db.read(load_signing_page, act, source=round_id), form)
+        ):
             form.passkey.data = ""
             raise ConfirmationRequiredError
 
@@ -52,7 +54,9 @@ def _has_unseen_effect(page: SigningPage, form: SignoffForm) -> bool:
     assert page.own is not None
     consents, mentions = form.get_consents(), (*page.mentions.in_text, *page.mentions.possible)
     withholds = {consents["naming"], consents["listing"], *page.own.counts} != {"public"}
-    return bool(page.own.marked) or (withholds and any(item.kind is not TermKind.company for item in mentions))
+    return bool(page.own.marked) or (
+        withholds and any(item.kind is not TermKind.company for item in mentions)
+    )
 
 
 @bp.app_template_global("describe_saved_list")

@@ -20,6 +20,7 @@ _FIELDS: Final = (
     "title",
     "latin_name",
     "english_title",
+    "works_titles",
     "naming",
     "listing",
     "corrections",

@@ -13,6 +13,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import RequestGrant
 from portal.core.errors import Conflict, Forbidden
 from portal.signoffs import service as signoffs
+from portal.signoffs.disclosure import notices
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.schedule.earlier_lists import find_earlier_list, provide_list
@@ -28,6 +29,7 @@ from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.signoffs.views.participants import set_invited
+from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
 
 OTHER = "successor@company.example"
@@ -103,12 +105,15 @@ def test_same_signer_reuses_list_with_its_restrictions_in_three_submissions(site
 
 
 def assert_list_is_hidden(site, email):
-    page = reach_choice(site, email)
+    page = (
+        open_link(site, email)
+        .press("View your company’s answer", title="Counsel")
+        .enter_code("Continue", email)
+    )
     path = f"/drafts/{site.scenario.letter_id}/works/earlier"
     assert "2 works" not in page.text
-    assert "ask the association to offer it" in page.text
     assert "No earlier list is available" in page.open(path).text
-    assert "no longer available" in page.press("Confirm and sign", works_choice=site.earlier.id).text
+    assert "no longer available" in page.press("Approve and sign", works_choice=site.earlier.id).text
     assert db.fetch(works.get_latest_submission, **scope(site)) is None
     return page
 
@@ -119,7 +124,7 @@ def test_new_signer_cannot_read_earlier_list_until_staff_offer_it(site):
     page = assert_list_is_hidden(site, OTHER)
     assert "Added by the association" in open_staff_page(site).press("Offer this list").text
     assert "Secret Sequel" in page.open(f"/campaigns/{site.scenario.campaign_id}/works").text
-    page = page.press("Confirm and sign")
+    page = page.press("Approve and sign")
     assert "The association added this list" in page.text
     assert get_answer(site) is None
     page.press("Approve and sign")
@@ -151,9 +156,7 @@ def test_signing_without_list_is_chosen_once(site):
     page = reach_choice(site)
     assert page.value("works_choice") is None
     assert "has not signed with this list before" in page.text
-    page.press("Confirm and sign", works_choice=None)
-    assert get_answer(site) is None
-    page.press("Confirm and sign", works_choice="none")
+    page.press("Confirm and sign")
     assert get_answer(site).works == 0
     receipt = reach_choice(site).text
     assert "Your answer has been recorded." in receipt
@@ -168,11 +171,7 @@ def test_earlier_list_is_updated_without_losing_the_answer(site):
     draft = db.read(works.get_works_list, site.member(0), **scope(site))
     assert (draft.open, draft.count, draft.submission) == (True, 2, None)
     page = page.open(f"/rounds/{site.scenario.round.id}/sign")
-    assert not page.html.xpath("//button[@name='list']")
-    page = page.press("Review and submit your list")
-    page.open(f"{page.path}/submit").press("Submit", consent="public")
-    page = page.open(f"/rounds/{site.scenario.round.id}/sign")
-    assert "Your list has 2 works." in page.text
+    assert "will cover the 2 works" in page.text
     assert page.value("naming") == "unnamed"
 
 
@@ -305,7 +304,7 @@ def test_unsubmitted_list_is_replaced_only_on_request(site):
     assert "has not been replaced" in page.open(offer.path).press("Update it first").text
     page = stale.press("Confirm and sign", works_choice=None)
     assert "Use the list" not in page.text
-    assert "3 works" in page.press("Review and submit your list").text
+    assert "3 works" in page.press("View list").text
     assert get_answer(site) is None
     assert "2 works" in page.open(offer.path).press("Update it first", replace="1").text
 
@@ -367,3 +366,53 @@ def test_restriction_follows_a_manually_added_work(site, listing, expected):
     db.run(works.save_row, site.member(0), **scope(site), cells=cells, shown=version)
     query = sa.select(DraftWork.consent).where(DraftWork.title == "SECRET SEQUEL")
     assert db.fetch(lambda session: session.scalars(query).one()) == expected
+
+
+@pytest.mark.both_databases
+def test_typed_titles_are_submitted_after_the_code_and_keep_earlier_restrictions(site):
+    start_next_case(site)
+    link = open_link(site)
+    assert "(line 2)" in link.press("Approve and sign", title="CEO", works_titles="Sun\n" + "x" * 2_000).text
+    page = link.press("Approve and sign", title="CEO", works_titles="Sun, Again\n\nSecret Sequel\nSun, Again")
+    assert db.read(works.get_works_list, site.member(0), **scope(site)).count == 0
+    for _ in range(2):  # A repeated form leads to the same receipt.
+        assert "has been recorded" in page.enter_code().text
+    assert list_signed_works(site) == {"Sun, Again": "public", "Secret Sequel": "withheld"}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_submitted", [True, False])
+def test_existing_list_is_shown_before_typed_titles_are_added(site, is_submitted):
+    start_next_case(site)
+    db.run(campaigns.ensure_joined, site.scenario.staff, **scope(site))
+    db.run(works.replace_rows, site.member(0), **scope(site), rows=ROWS)
+    if is_submitted:
+        db.run(works.submit_list, site.member(0), **scope(site), consent="public")
+    page = sign(open_link(site), works_titles="Sun")
+    assert "2 works" in page.text
+    assert "ownership" not in page.text
+    assert get_answer(site) is None
+    page.press("Confirm and sign")
+    assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld", "Sun": "public"}
+
+
+@pytest.mark.integration
+def test_withheld_typed_title_in_the_text_is_shown_before_signing(site, monkeypatch):
+    start_next_case(site)
+    load, subject = notices._load_text, {"subject": {"en": "Copies of “The Salt Meadow”"}}
+    monkeypatch.setattr(notices, "_load_text", lambda *args: load(*args) | subject)
+    page = sign(open_link(site), works_titles="The Salt Meadow", naming="unnamed")
+    assert "Copies of" in page.text
+    assert get_answer(site) is None
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("table", "expected"),
+    [(b"Title\nSun", "will cover the 1 work"), (b"Title,Share\nSun,lots", "1 row has errors")],
+)
+def test_file_sent_with_the_code_skips_only_a_preview_with_nothing_to_report(site, table, expected):
+    start_next_case(site)
+    page = open_link(site).press("Upload your works list")
+    code = read_secrets("signoffs/code", EMAIL)[-1]["code"]
+    assert expected in page.press("Continue", email_code=code, file=(io.BytesIO(table), "works.csv")).text
