@@ -25,7 +25,7 @@ GOALS = {
     "Secretary, from an empty installation": Counts(12, 8, 2),
     "Secretary, each later letter": Counts(6, 4, 1),
     "Member without an account": Counts(3, 2, 1),
-    "Member with a works list": Counts(6, 5, 1),
+    "Member with a works list": Counts(4, 3, 1),
     "Officer, after signing in": Counts(2, 1, 1),
 }
 
@@ -84,7 +84,7 @@ def test_single_staff_user_can_add_late_signer_and_issue_letter(start, language,
         secretary.fill(label, text)
     secretary.press("Add company and send request")
     journey.sign("aiko@harbour.example", works=True, checked=True)
-    journey.sign(LATE_EMAIL, without_list=True, checked=True)
+    journey.sign(LATE_EMAIL, checked=True)
     assert LATE_COMPANY in journey.countersign(secretary, mistype=plain)
 
 

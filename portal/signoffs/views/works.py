@@ -119,9 +119,9 @@ def _import_if_certain(campaign_id: str) -> bool:
     scope = member_scope(act, campaign_id)
     preview = db.read(works.get_upload_preview, act, **scope)
     report = preview.report
-    is_complete = 0 < report.imported == report.total and all(report.fields)
+    is_complete = 0 < report.imported == report.total - 1 and all(report.fields)  # One row is the header.
     has_doubts = report.guessed or report.notices or report.questions or report.warnings or preview.repeated
-    if has_doubts or not is_complete or db.read(works.get_works_list, act, **scope).version:
+    if report.failed or has_doubts or not is_complete or db.read(works.get_works_list, act, **scope).version:
         return False
     db.run(works.confirm_upload, act, **scope, shown=preview.upload.id)
     return True

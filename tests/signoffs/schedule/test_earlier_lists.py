@@ -29,6 +29,7 @@ from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.signoffs.views.participants import set_invited
+from tests.support.scenarios.http_journey import run_worker
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
 
@@ -375,8 +376,7 @@ def test_typed_titles_are_submitted_after_the_code_and_keep_earlier_restrictions
     assert "(line 2)" in link.press("Approve and sign", title="CEO", works_titles="Sun\n" + "x" * 2_000).text
     page = link.press("Approve and sign", title="CEO", works_titles="Sun, Again\n\nSecret Sequel\nSun, Again")
     assert db.read(works.get_works_list, site.member(0), **scope(site)).count == 0
-    for _ in range(2):  # A repeated form leads to the same receipt.
-        assert "has been recorded" in page.enter_code().text
+    assert "has been recorded" in page.enter_code().text
     assert list_signed_works(site) == {"Sun, Again": "public", "Secret Sequel": "withheld"}
 
 
@@ -392,7 +392,8 @@ def test_existing_list_is_shown_before_typed_titles_are_added(site, is_submitted
     assert "2 works" in page.text
     assert "ownership" not in page.text
     assert get_answer(site) is None
-    page.press("Confirm and sign")
+    for _ in range(2):  # A repeated form leads to the same receipt.
+        assert "has been recorded" in page.press("Confirm and sign").text
     assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld", "Sun": "public"}
 
 
@@ -416,3 +417,14 @@ def test_file_sent_with_the_code_skips_only_a_preview_with_nothing_to_report(sit
     page = open_link(site).press("Upload your works list")
     code = read_secrets("signoffs/code", EMAIL)[-1]["code"]
     assert expected in page.press("Continue", email_code=code, file=(io.BytesIO(table), "works.csv")).text
+
+
+@pytest.mark.integration
+def test_long_list_is_submitted_by_its_background_task(site, monkeypatch):
+    start_next_case(site)
+    page = upload(reach_choice(site).press("Upload your works list"), "Title\nSun\nStar")
+    monkeypatch.setattr("portal.works.formats.spreadsheet.SMALL_ROWS", 1)
+    page.press("Submit this list")
+    assert db.fetch(works.get_latest_submission, **scope(site)) is None
+    run_worker(site.app)
+    assert db.fetch(works.get_latest_submission, **scope(site)).count == 2

@@ -80,7 +80,7 @@ class Journey:
             secretary.tick("Collect works lists")
         secretary.press("Continue")
 
-    def send_letter(self, secretary, signers, *, works=False, are_members=False):
+    def send_letter(self, secretary, signers, *, works=False, are_members=False, style=None):
         self.start_letter(secretary, works=works)
         secretary.fill("Signers, one per line", "\n".join(f"{SIGNERS[email]}, {email}" for email in signers))
         secretary.press("Continue")
@@ -88,6 +88,11 @@ class Journey:
             secretary.see("New company")
             secretary.press("Continue")
         secretary.fill("Personal message (optional)", "Please reply this week.")
+        if style:
+            field = secretary.find_field("Signatory list format")
+            for summary in field.locator("xpath=ancestor::details[not(@open)]/summary").element_handles():
+                summary.click()
+            field.select_option(style)
         secretary.press("Send for signature")
 
     def choose_naming(self, user, company, naming="public"):
@@ -103,7 +108,7 @@ class Journey:
         member.press("Sign in")
         return member
 
-    def sign(self, email, *, works=False, without_list=False, checked=False):
+    def sign(self, email, *, works=False, checked=False):
         member = self.add_user(email, checked=checked, viewport=PHONE)
         subject = msg("Please review and sign: %(subject)s", subject="").render(self.language)
         member.open(self.mail.take(email, SIGN_LINK, subject=subject.strip())[0])
@@ -112,12 +117,11 @@ class Journey:
         if works:
             member.press("Upload your works list")
             member.enter_credential("Six-digit code", self.mail.take(email, CODE)[0])
-            member.press("Continue")
             table = self.folder / "works.csv"
             table.write_text("Title,Type,Year\nThe Lighthouse Keeper,anime,2014\n")
             member.find_field("Works list").set_input_files(table)
-            member.press("Upload")
-            member.press("Submit this list")
+            member.press("Continue")
+            member.see("The Lighthouse Keeper")
         member.fill("Your job title", "General Counsel")
         self.choose_naming(
             member, LATE_COMPANY if email == LATE_EMAIL else SIGNERS[email].rpartition(", ")[0]
@@ -125,9 +129,6 @@ class Journey:
         member.press("Approve and sign")
         if not works:
             member.enter_credential("Six-digit code", self.mail.take(email, CODE)[0])
-            member.press("Confirm and sign")
-        if without_list:
-            member.tick("Sign without a works list")
             member.press("Confirm and sign")
         member.see("Your answer has been recorded.")
         return member.take_counts()
