@@ -9,9 +9,11 @@ from typing import Any
 from flask_login import current_user
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.signoffs.answers.participation import get_own_stage, join_letter
 from portal.signoffs.answers.service import NewSignoff, record_signoff
 from portal.signoffs.consents import Consents, Naming
 from portal.signoffs.dto import ReceiptView, RoundView
@@ -21,6 +23,7 @@ from portal.signoffs.models import (
 )
 from portal.signoffs.preconditions import (
     SubmissionRef,
+    get_current_submission,
 )
 from portal.signoffs.requests.links import (
     Purpose,
@@ -30,8 +33,10 @@ from portal.signoffs.requests.links import (
 )
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import build_round_stage, get_request_stage
+from portal.signoffs.schedule.earlier_lists import copy_earlier_list
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.hooks import get_hooks
+from portal.works.submissions.reuse import has_own_list
 
 
 def insert_signoff(
@@ -131,3 +136,19 @@ def prove(permission: Permission, about: str) -> Actor:
         return act
     token = get_signed_in_user().token
     return replace(act, proof=get_hooks().find_recent_step_up(token, permission, about, act))
+
+
+def copy_for_signing(session: Session, act: Actor, *, round_id: str, shown: str) -> str | None:
+    """Call `copy_earlier_list`, unless a colleague or a repeated form has submitted a list meanwhile."""
+    stage = get_own_stage(session, act, round_id=round_id)
+    if stage.round_id != round_id or not stage.is_open(act.at):
+        return None
+    join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.
+    if get_current_submission(session, stage.campaign_id, act.member_id or "").id:
+        return None
+    return copy_earlier_list(session, act, letter_id=stage.letter_id, shown=shown)
+
+
+def has_started_list(campaign_id: str) -> bool:
+    """Return True if the user's company has a list of its own in the case, even an unsubmitted one."""
+    return db.fetch(has_own_list, campaign_id, current_actor().member_id or "")

@@ -3,7 +3,15 @@
 import pytest
 
 from tests.journeys.counting import Counts
-from tests.support.scenarios.browser_journey import CODE, PASSWORD, PHONE, SIGN_LINK, SIGNERS, start
+from tests.support.scenarios.browser_journey import (
+    CODE,
+    PASSWORD,
+    PHONE,
+    SIGN_LINK,
+    SIGNERS,
+    enrol_authenticator,
+    start,
+)
 
 __all__ = ["start"]  # fixtures
 
@@ -37,6 +45,7 @@ def sign_in_with_password(journey, secretary, email):
     member.fill("Email address", email)
     member.enter_credential("Password", PASSWORD)
     member.press("Sign in")
+    enrol_authenticator(member)
     return member
 
 

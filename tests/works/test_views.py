@@ -116,7 +116,7 @@ def test_bulk_accept_applies_to_all_selected_lists_or_none(app, scenario):
     for act, work in ((scenario.one, MIST), (scenario.other, ROCKET)):
         scenario.fill(act, work)
         submission_ids.append(scenario.submit(act).id)
-    assert staff.get(f"{home}?select=all").text.count('name="submission"') == 2
+    assert "Accept selected" not in staff.get(home).text, "only released clients accept lists"
     accept_url = f"{home}/accept"
     assert submit(staff, accept_url, on=home, submission=[submission_ids[0], "0" * 32]).status_code == 404
     assert "Accepted</span>" not in staff.get(home).text

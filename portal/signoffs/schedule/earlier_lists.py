@@ -15,8 +15,7 @@ from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.members.member_merge import list_company_ids
-from portal.signoffs.answers.participation import get_own_stage, join_letter
-from portal.signoffs.preconditions import get_current_submission
+from portal.signoffs.answers.participation import join_letter
 from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
 from portal.signoffs.rounds.frame import get_campaign_assurance
@@ -104,17 +103,6 @@ def copy_earlier_list(
     return works.submit_list(
         session, act, campaign_id=campaign_id, member_id=member_id, consent=earlier.limit
     ).digest
-
-
-def copy_for_signing(session: Session, act: Actor, *, round_id: str, shown: str) -> str | None:
-    """Call `copy_earlier_list`, unless a colleague or a repeated form has submitted a list meanwhile."""
-    stage = get_own_stage(session, act, round_id=round_id)
-    if stage.round_id != round_id or not stage.is_open(act.at):
-        return None
-    join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.
-    if get_current_submission(session, stage.campaign_id, act.member_id or "").id:
-        return None
-    return copy_earlier_list(session, act, letter_id=stage.letter_id, shown=shown)
 
 
 def provide_list(

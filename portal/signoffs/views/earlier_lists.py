@@ -45,12 +45,6 @@ def count_reusable_works(earlier: earlier_lists.EarlierList) -> Counter[WorkList
 
 
 @bp.app_template_global()
-def has_started_list(campaign_id: str) -> bool:
-    """Return True if the user's company has a list of its own in the case, even an unsubmitted one."""
-    return db.fetch(has_own_list, campaign_id, current_actor().member_id or "")
-
-
-@bp.app_template_global()
 def earlier_list(campaign_id: str, member_id: str | None = None) -> earlier_lists.EarlierList | None:
     """Return the earlier list that the user may reuse, by default for their own company."""
     act = current_actor()
