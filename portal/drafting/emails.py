@@ -44,6 +44,7 @@ def notify_revision_published(
         "revision": number,
         "subject": dict(subject),
         "note": note,
+        "page": letter_id and f"/drafts/{letter_id}/current",
         "deadline": due.isoformat() if due and due > act.at else None,
     }
     notify_people(

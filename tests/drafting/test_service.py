@@ -102,7 +102,7 @@ def test_publishing_emails_the_members_that_take_part(scenario):
     subject, text = delivery.render_email("drafting/published", "en", contexts[0], mailer.get_mailer())
     assert subject.startswith("Revised draft for your comments: ")
     assert "> Deadline moved." in text
-    assert f"/revisions/{view.id}\n" in text
+    assert f"/drafts/{view.letter_id}/current\n" in text
 
 
 @pytest.mark.both_databases

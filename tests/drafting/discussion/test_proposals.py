@@ -276,3 +276,10 @@ def test_one_files_changes_are_accepted_together_except_conflicts(scenario):
     texts = [block.text for section in get_working_text(scenario).sections for block in section.blocks]
     assert texts[texts.index("We ask for an answer.") + 1] == added.text
     assert list_emailed_outcomes(scenario) == ["accepted"]
+
+
+def test_accepting_a_file_skips_wording_held_for_counsel(scenario):
+    change = rewording(scenario, "We should all agree on a minimum price and boycott them.")
+    (held,) = propose(scenario, change, source="a.docx")
+    assert held.is_held
+    assert db.run(proposals.accept_file_proposals, scenario.staff, proposal_id=held.id) == 1
