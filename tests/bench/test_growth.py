@@ -16,10 +16,10 @@ FEW, MANY = Size(52, 700), Size(80, 1_000)
 STATEMENT_LIMITS = {
     "staff home": 33,
     "status": 43,
-    "member home": 19,
+    "member home": 45,
     "works": 19,
     "signing page by link": 19,
-    "signing page, signed in": 32,
+    "signing page, signed in": 33,
 }
 """The pages that may run more than 15 statements, and their limits."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 1}

@@ -63,7 +63,8 @@ def _is_for_works(act: Actor) -> bool:
 def _list_other_letters(campaign_id: str, letter_id: str) -> list[tuple[Stage, bool, bool]]:
     """Return the other letters of the case for a signer, whether each is open, and if it has a supplement."""
     act = current_actor()
-    if _is_for_works(act):
+    is_only_letter = not act.grant and db.fetch(drafting.list_active_letter_ids, campaign_id) == [letter_id]
+    if is_only_letter or _is_for_works(act):
         return []
     stages = db.fetch(get_case_stages, campaign_id, act.member_id or "")
     parents = [db.fetch(load_letter, key).supplements for key in stages] if len(stages) > 1 else []
