@@ -59,7 +59,10 @@ def test_row_waits_only_until_the_company_answers(app, vote):
 def test_only_a_signatory_is_offered_the_download(app_and_letter):
     app, letter = app_and_letter
     assert ">Download<" in member_client(app, letter.scenario).get("/").text
-    for number in (4, 5):
+    letter.start_supplement()
+    letter.scenario.open("1", only=[letter.scenario.member_ids[4]])
+    letter.scenario.sign(4, "decline", reason="No.")
+    for number in (4, 5):  # One declined, and the other never answered.
         page = member_client(app, letter.scenario, number).get("/").text
         assert "Issued without your company’s signature." in page
         assert ">Download<" not in page
