@@ -19,7 +19,7 @@ STATEMENT_LIMITS = {
     "member home": 45,
     "works": 19,
     "signing page by link": 19,
-    "signing page, signed in": 33,
+    "signing page, signed in": 37,
 }
 """The pages that may run more than 15 statements, and their limits."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 1}

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from flask_babel import lazy_gettext as _l
+from markupsafe import Markup
 from wtforms import (
     BooleanField,
     DateTimeLocalField,
@@ -64,6 +65,8 @@ _LISTING_BY_NAMING: Final = {"public": "public", "addressee": "addressee", "unna
 
 def _describe_field(field: Field) -> tuple[str, str]:
     """Return a field's label, and its value as displayed."""
+    if isinstance(field, TextAreaField):
+        return field.label.text, Markup("<br>").join(field.data.splitlines())
     labels = {True: _l("Yes"), **dict(getattr(field, "choices", ()))}
     return field.label.text, labels.get(field.data, field.data)
 

@@ -54,7 +54,7 @@ def scope(site):
     return {"campaign_id": site.scenario.campaign_id, "member_id": site.scenario.member_ids[0]}
 
 
-def start_next_case(site, email=EMAIL):
+def start_next_case(site, email=EMAIL, assurance="standard"):
     scenario = site.scenario
     scenario.campaign_id, scenario.letter_id = db.run(
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
@@ -62,7 +62,8 @@ def start_next_case(site, email=EMAIL):
     for member_id in scenario.member_ids:
         db.run(campaigns.ensure_joined, scenario.staff, scenario.campaign_id, member_id)
     scenario.publish()
-    send_request(open_vote(scenario), email, use_case=partial(requests.request_signature, language="en"))
+    open_vote(scenario, assurance)
+    send_request(scenario, email, use_case=partial(requests.request_signature, language="en"))
     set_invited(site)
 
 
@@ -428,3 +429,28 @@ def test_long_list_is_submitted_by_its_background_task(site, monkeypatch):
     assert db.fetch(works.get_latest_submission, **scope(site)) is None
     run_worker(site.app)
     assert db.fetch(works.get_latest_submission, **scope(site)).count == 2
+
+
+@pytest.mark.integration
+def test_company_with_a_shared_work_is_told_and_its_short_list_has_no_search(site):
+    start_next_case(site)
+    other = scope(site) | {"member_id": site.scenario.member_ids[1]}
+    db.run(campaigns.ensure_joined, site.scenario.staff, **other)
+    db.run(works.replace_rows, site.member(1), **other, rows=ROWS)
+    db.run(works.submit_list, site.member(1), **other, consent="public")
+    page = sign(open_link(site), works_titles="Moon")
+    assert "Check for ownership claims" in page.text
+    own_list = page.open(f"/campaigns/{site.scenario.campaign_id}/works").text
+    assert "Moon" in own_list
+    assert "Search by title" not in own_list
+
+
+@pytest.mark.integration
+def test_typed_titles_are_signed_at_strict_after_a_mistyped_password(site):
+    start_next_case(site, assurance="strict")
+    client = site.client(site.member(0))
+    page = Page(client, client.get(f"/rounds/{site.scenario.round.id}/sign"))
+    page = page.press("Approve and sign", works_titles="Sun", password="mistyped")
+    assert get_answer(site) is None
+    page.press("Approve and sign")  # The client has a recent step-up.
+    assert list_signed_works(site) == {"Sun": "public"}
