@@ -27,14 +27,15 @@ def notify_revision_published(
 ) -> None:
     """Invite the users of every member that takes part in the campaign to read a new revision.
 
-    With *letter_id*, also invite the signers who hold a link to that letter, unless their member opted out.
+    With *letter_id*, also invite the other members' users and that letter's signers, unless they opted out.
     The members in *excluded_ids* may not read the letter, and are not told.
     """
     participants = campaigns.list_participants(session, campaign_id)
     states = {entry.member_id: entry.state for entry in participants if entry.member_id not in excluded_ids}
     joined_ids = [member_id for member_id, state in states.items() if state == "joined"]
     active_ids = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
-    seats = chain.from_iterable(members.get_active_seats_by_member(session, joined_ids).values())
+    reader_ids = active_ids if letter_id else joined_ids
+    seats = chain.from_iterable(members.get_active_seats_by_member(session, reader_ids).values())
     holders = list_link_holders(session, campaign_id, active_ids) if letter_id else ()
     signers = [holder for holder in holders if holder.letter_id == letter_id and not holder.for_works]
     due = max((signer.comments_due for signer in signers if signer.comments_due), default=None)
