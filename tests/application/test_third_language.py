@@ -71,7 +71,7 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> dict:
             ignore=shutil.ignore_patterns("node_modules", "*.pyc.*"),
         )
     install_catalogue(root, "ar", build_catalogue("ar"))
-    install_catalogue(root, "pl", build_catalogue("pl", only=("%(n)s work submitted.",)))
+    install_catalogue(root, "pl", build_catalogue("pl", only=("%(n)s work",)))
     install_catalogue(root, "pt_BR", build_catalogue("pt_BR", only=("Home",)))
     data = tmp_path_factory.mktemp("data")
     process = subprocess.run(
@@ -130,7 +130,7 @@ def test_added_language_uses_its_own_plural_forms(rendered: dict) -> None:
     assert forms["pl"] == ["pl2", "pl0", "pl1", "pl2", "pl2", "pl2"]
     # The English fallback follows the language's plural rule. In Brazilian Portuguese, 0 is singular.
     assert rendered["plurals"]["pt-BR"][1:] == rendered["plurals"]["en"][1:]
-    assert rendered["plurals"]["en"][1] == "1 work submitted."
+    assert rendered["plurals"]["en"][1] == "1 work"
 
 
 def test_untranslated_messages_fall_back_to_english(rendered: dict) -> None:

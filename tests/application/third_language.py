@@ -58,7 +58,7 @@ def main(folder: Path) -> None:
         "round_id": "r",
         "deadline": "2026-12-18T08:00:00Z",
     }
-    works = ["%(n)s work submitted.", "%(n)s works submitted."]
+    works = ["%(n)s work", "%(n)s works"]
     json.dump(
         {
             "folder": str(TRANSLATIONS),
