@@ -174,7 +174,7 @@ def run_copy(journey, secretary):
         user.press("Confirm and sign")
         user.see(RECEIPT)
         check_counts(user, REUSE_LIST)
-    sign_without_list(journey, open_request(journey, DELTA, f"Please review and sign: {COPY}"))
+    sign_with_remembered_title(journey, open_request(journey, DELTA, f"Please review and sign: {COPY}"))
     texts = issue_letter(journey, secretary, COPY)
     check_annexes(secretary, texts)
     assert "Technology Commission" in texts["public"]
