@@ -40,7 +40,7 @@ _SECTIONS_BY_ADDRESS: Final = {
     "signature_requests": (
         "signature_request",
         "email",
-        (*SIGNER_FIELDS, "sent_at", "declared_at", "revoked_at"),
+        (*SIGNER_FIELDS, "suggested_title", "sent_at", "declared_at", "revoked_at"),
     ),
     "sign_on_requests": (
         "sign_on_request",

@@ -173,9 +173,7 @@ def validate_answer_content(
     If *member_id* is a joint issuer, an approval must consent to being named publicly.
     """
     if decision is Decision.decline:
-        error = check_text(" ".join(reason.split()), MAX_REASON)
-        if error is not None:
-            raise ValidationError([FieldError("reason", error)], msg("Enter a reason for declining."))
+        validate_reason(reason, required=False)
     if decision in {Decision.abstain, Decision.decline}:
         return None, None
     consents = fit_consents(consents or {}, view.frame["addressee"])

@@ -222,7 +222,7 @@ def close_vote(sakura: Person) -> None:
     sakura.clicks("View status")
     sakura.sees("Quorum met")
     sakura.clicks("Close signing now")
-    sakura.sees("Signing closed. Officers have been asked to countersign.")
+    sakura.sees("Signing closed. The letter is ready to countersign.")
 
 
 def open_issued_letter(sakura: Person) -> None:

@@ -72,7 +72,7 @@ def test_each_voting_decision_can_be_submitted_by_keyboard(
     if "reservation" in receipt:
         user.types("Your reservation", "「穏やかに」")
     if receipt == "Declined":
-        user.types("Reason for declining", "The second demand goes too far.")
+        user.types("Reason for declining (optional)", "The second demand goes too far.")
     user.types("Your password", PASSWORD)
     user.presses("Approve and sign" if approves else "Send answer")
     user.sees("Your answer has been recorded.", receipt)
@@ -141,6 +141,9 @@ def test_printed_signing_page_contains_consents_digests_and_rule(
         *(round_.revision_digest, round_.consent_digest, round_.frame_digest),
         *(reword_rule(round_.rule_sentence).render(language), round_.subject[language], act.person_name),
         *(round_.frame["addressee"]["names"].values()),
-        *(user.translate(label) for label in ("Your reservation", "Reason for declining", "Abstain")),
+        *(
+            user.translate(label)
+            for label in ("Your reservation", "Reason for declining (optional)", "Abstain")
+        ),
     ]
     assert [expected for expected in required if strip_whitespace(expected) not in pdf_text] == []

@@ -57,7 +57,7 @@ def sign_from_new_browser(signer: User, wishes: Wishes, naming: str) -> str:
     confirmation = enter_code(
         signer.submit_form(title="Counsel", **choose_naming(signer, wishes, naming))
     ).text
-    press(signer, "Confirm and sign")
+    press(signer, "Sign with these details")
     assert signer.path.startswith("/signoffs/")
     return confirmation
 

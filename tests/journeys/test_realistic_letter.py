@@ -148,7 +148,7 @@ def sign(journey, user, company, *, naming=None, has_code=False):
     if not has_code:
         enter_code(journey, user, "Confirm and sign")
         user.see("Your company has submitted a works list, which your signature will cover.")
-        user.press("Confirm and sign")
+        user.press("Sign with these details")
     user.see("Your answer has been recorded.")
 
 
@@ -272,7 +272,7 @@ def replace_signer(journey, secretary, company):
 def decline(journey, company):
     user = open_email(journey, company, SIGN_AGAIN)
     user.activate(user.find_control("Decline"))
-    user.fill("Reason for declining", "March is too late.")
+    user.fill("Reason for declining (optional)", "March is too late.")
     user.press("Send answer")
     enter_code(journey, user, "Confirm and send")
     user.see("Your answer has been recorded.")

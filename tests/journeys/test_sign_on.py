@@ -130,7 +130,7 @@ def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_i
     visitor = visit(journey, KUMO, link)
     visitor.see("The letter is not open for signature at the moment")
     assert visitor.problems.pop().startswith("404 ")
-    journey.countersign(secretary)
+    journey.countersign(secretary, by_email=False)
     original = check_files(secretary, [HARBOUR, NORTHGATE, TIDE, AOBA])
     for user in (tide, aoba):
         user.open(user.page.url)

@@ -106,7 +106,7 @@ def sign_with_remembered_title(journey, user):
     """Sign without typing a job title. The earlier one is shown for confirmation only after the code."""
     approve(journey, user)
     expect(user.find_field("Your job title")).to_have_value("General Counsel")
-    user.press("Confirm and sign")
+    user.press("Sign with these details")
     user.see(RECEIPT)
 
 
@@ -171,7 +171,7 @@ def run_copy(journey, secretary):
         approve(journey, user)
         offer = re.compile(rf"Use the list that your company sent on .+ \({len(company.works)} works?\)")
         user.page.get_by_role("checkbox", name=offer).check()
-        user.press("Confirm and sign")
+        user.press("Sign with these details")
         user.see(RECEIPT)
         check_counts(user, REUSE_LIST)
     sign_with_remembered_title(journey, open_request(journey, DELTA, f"Please review and sign: {COPY}"))

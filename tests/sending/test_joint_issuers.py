@@ -110,7 +110,7 @@ def test_company_that_was_unnamed_must_opt_in_as_joint_issuer(app, office, visit
     jane = sign(visit())
     assert "chose differently last time" in jane.text
     assert (list_choices(jane, "naming"), list_choices(jane, "naming", "[@checked]")) == (["public"], [])
-    assert jane.press("Confirm and sign", naming=None).status == 422
+    assert jane.press("Sign with these details", naming=None).status == 422
     assert list_signatories(app, office) == []
     jane.press("Approve and sign", naming="public")
     (entry,) = list_signatories(app, office)
@@ -166,7 +166,7 @@ def test_english_job_title_is_recorded_and_survives_a_revision(app, office, visi
     revise(office)
     yamada = sign(visit(YAMADA), title="法務部長")
     assert list_choices(yamada, "english_title") == ["Head of Legal"]
-    yamada.press("Confirm and sign")
+    yamada.press("Sign with these details")
     assert list_signatories(app, office)[0]["signer"]["title"] == {"ja": "法務部長", "en": "Head of Legal"}
 
 
@@ -183,7 +183,7 @@ def test_latin_name_is_recorded_and_survives_a_revision(app, office, visit):
     yamada = visit(YAMADA)
     assert "Taro" not in "".join(list_choices(yamada, "latin_name")), "a link shows nothing of the answer"
     assert list_choices(sign(yamada), "latin_name") == ["Taro Yamada"]
-    yamada.press("Confirm and sign")
+    yamada.press("Sign with these details")
     assert list_signatories(app, office)[0]["signer"]["latin_name"] == "Taro Yamada"
     yamada.open(yamada.link)
     assert list_choices(yamada, "latin_name") == ["Taro Yamada"]
@@ -222,7 +222,7 @@ def test_recipient_only_choice_becomes_unnamed_in_a_statement(app, office, visit
     assert list_choices(jane, "naming") == ["public", "unnamed"]
     assert not {"recipient", "addressee"} & {word[:9] for word in jane.text.lower().split()}
     assert list_choices(sign(jane), "naming", "[@checked]") == ["unnamed"]
-    jane.press("Confirm and sign", naming="addressee")
+    jane.press("Sign with these details", naming="addressee")
     assert [entry["consent"] for entry in list_signatories(app, office)] == ["unnamed"]
     assert view.consent_texts["version"] != consents.get_consent_texts()["version"]
 

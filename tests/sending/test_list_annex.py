@@ -110,7 +110,7 @@ def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_mark
     assert "a matching creator or year" in jane.text
     assert not any(title in jane.text + json.dumps(view.frame) for title in MATCHES)
     assert jane.sign().page.xpath("//*[@id='list-annex']//li//text()") == ["Found", "Early", "Regretted"]
-    jane.press("Confirm and sign")
+    jane.press("Sign with these details")
     answer(letter, acme, "Regretted", confirm=False, minutes=2)
     record, schedule = build_record(app, letter, view)
     assert record["published_list"] == CITED
@@ -201,7 +201,7 @@ def test_officer_summary_counts_list_submitted_after_the_check(app, letter, is_c
     if is_checked:
         check(letter)
     view = send(letter)
-    Visitor(app).sign().press("Confirm and sign")
+    Visitor(app).sign().press("Sign with these details")
     record, schedule = build_record(app, letter, view)
     frozen = db.read(freezing.preview_issuance, letter.staff, round_id=view.id)
     contents = db.fetch(count_contents, frozen, record, schedule)

@@ -100,7 +100,7 @@ def test_name_survives_a_detour_and_is_confirmed_after_a_revision(app, office, v
     jane = visit()
     assert list_choices(jane, "printed_name") == [""]
     assert "not been recorded yet" in sign(jane).text
-    assert DECLARED in jane.press("Confirm and sign").text
+    assert DECLARED in jane.press("Sign with these details").text
     jane.open(jane.link).press("Ask someone else to sign", printed_name="", printed_title="")
     jane.open(jane.link).press("Approve and sign")
     assert list_signatories(app, office)[0]["signer"]["name"] == "Jane Smith"

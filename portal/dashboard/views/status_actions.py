@@ -69,7 +69,7 @@ def close(round_id: str) -> ResponseReturnValue:
 
 def _describe_closed_state(state: str) -> LazyMessage:
     return {
-        "carried": msg("Signing closed. Officers have been asked to countersign."),
+        "carried": msg("Signing closed. The letter is ready to countersign."),
         "open": msg("The deadline has passed. Extend it or end signing."),
         "lapsed": msg("The quorum was not met by the deadline."),
     }.get(state, msg("Signing has ended."))

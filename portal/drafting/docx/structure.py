@@ -105,8 +105,8 @@ IMAGE_MARK: Final = "\ue000"
 def render_return_instructions(language: str, revision: int) -> str:
     """Return the instruction for returning the file, which starts each language's part."""
     return msg(
-        "Turn on Track Changes before you edit or comment. When you have finished, open revision %(n)s "
-        "in the portal and select “Upload edited Word file”.",
+        "Turn on Track Changes before you edit or comment on revision %(n)s. Send the file to the "
+        "association or, while the draft is out for comments, select “Upload edited Word file” on its page.",
         n=revision,
     ).render(language)
 

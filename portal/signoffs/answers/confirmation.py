@@ -1,7 +1,7 @@
 """Record an answer from the signing page, unless the signer must first see what that page could not show.
 
 A form's ``earlier`` field names the company's earlier consents that its page took into account: their digest,
-or `UNSEEN` for a link without a code, which shows neither those nor the works list, the job title or
+or `UNSEEN` for a link without a code, which shows neither those nor the works list, a declared job title or
 another person's name to print.
 """
 
@@ -41,7 +41,7 @@ from portal.signoffs.disclosure.notices import mentions_offered_title
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import APPROVALS, Round
 from portal.signoffs.requests.dto import LinkView
-from portal.signoffs.requests.grants import declare_authority
+from portal.signoffs.requests.grants import declare_authority, is_outdated_suggestion
 from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.schedule.earlier_lists import find_earlier_list
@@ -179,6 +179,8 @@ def _needs_confirmation(
         return True
     if earlier != UNSEEN:
         return False
+    if is_outdated_suggestion(session, act, title):
+        return True
     if _has_unseen_details(session, act, view, member_id, title, answer):
         return True
     if answer["consents"]["naming"] != "public" and mentions_offered_title(session, view, member_id):

@@ -114,6 +114,12 @@ class SigningPage:
         return digest_name(self.round, self.line)
 
     @property
+    def suggested_title(self) -> str:
+        """The job title that a link without a code prefills. A supporter's did not come from staff."""
+        link = self.request
+        return link.suggested_title if isinstance(link, LinkView) and not link.for_supporter else ""
+
+    @property
     def is_title_optional(self) -> bool:
         """Whether a link may leave the job title empty, because the company may have given one before."""
         is_known = isinstance(self.request, LinkView) and self.request.may_have_title

@@ -147,7 +147,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     corrections = BooleanField(_l("Allow editorial corrections"))
     section = SelectField(_l("Relevant part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Your reservation"), validators=[Optional(), Length(max=2_000)])
-    reason = TextAreaField(_l("Reason for declining"), validators=[Optional(), Length(max=2_000)])
+    reason = TextAreaField(_l("Reason for declining (optional)"), validators=[Optional(), Length(max=2_000)])
 
     @property
     def displayed_digests(self) -> DisplayedDigests:

@@ -124,7 +124,7 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
     corrections = BooleanField(_l("Allow editorial corrections"))
     section = SelectField(_l("Relevant part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Reservation, as stated by the company"), [Optional(), Length(max=2_000)])
-    reason = TextAreaField(_l("Reason for declining"), [Optional(), Length(max=2_000)])
+    reason = TextAreaField(_l("Reason for declining (optional)"), [Optional(), Length(max=2_000)])
 
     @property
     def answer_arguments(self) -> dict[str, Any]:

@@ -48,7 +48,7 @@ MAX_MESSAGE: Final = 2_000
 """Maximum length of a personal message, in characters."""
 _SENDING_COLUMNS: Final = "letter_id round_id language message comments_due sent_at sent_by sent_by_staff"
 """The columns that are updated when a request is sent to the same person again."""
-_PERSON_COLUMNS: Final = (*SIGNER_FIELDS, "email_key", "may_have_title", "declared_at")
+_PERSON_COLUMNS: Final = (*SIGNER_FIELDS, "email_key", "suggested_title", "may_have_title", "declared_at")
 """The columns that follow a person from one request to its replacement."""
 
 

@@ -66,6 +66,7 @@ class LinkView:
     bypassed_letter_id: str | None = None
     """The letter that the link was sent for, if a different, open one is shown."""
     may_have_title: bool = False
+    suggested_title: str = ""
 
     @property
     def round_id(self) -> str | None:

@@ -132,6 +132,12 @@ def declare_authority(
     log.append(session, act, "signoffs:authority:declared", row.id, {})
 
 
+def is_outdated_suggestion(session: Session, act: Actor, title: str) -> bool:
+    """Return True if *title* is the one that the actor's link prefills, and it has since been corrected."""
+    row = session.get(SignatureRequest, act.grant.request_id) if act.grant and title else None
+    return row is not None and title == row.suggested_title and title != row.title
+
+
 def _parse_title(text: str) -> str:
     title = " ".join(text.split())
     if error := (check_text(title, MAX_TITLE) if title else msg("Enter your job title.")):

@@ -117,8 +117,13 @@ def recall_details(session: Session, campaign_id: str, requests: Sequence[Signat
     """Fill each empty detail, such as the job title, with the person's last value at the same company.
 
     A link shows ``may_have_title`` without a code, so it depends on who was asked and never on who answered.
+    Likewise, only a person's first request sets ``suggested_title``: later lists may repeat a declared title.
     """
     rows = _list_requests(session, [request.member_id for request in requests])
+    suggested = {(row.member_id, row.name): row.suggested_title for row in rows}
+    for request in requests:
+        entered = request.title if request.sent_by_staff else None
+        request.suggested_title = suggested.get((request.member_id, request.name), entered)
     for key in SIGNER_DETAILS:
         latest = {_identify(row): value for row in rows if (value := getattr(row, key))}
         for request in requests:
@@ -138,7 +143,7 @@ def _list_requests(session: Session, member_ids: Collection[str] | None) -> Sequ
     query = (
         sa.select(row.member_id, row.email_key, *(getattr(row, key) for key in SIGNER_FIELDS))
         .add_columns(row.may_have_title, row.revoked_at, LETTERS.c.campaign_id, LETTERS.c.abandoned_at)
-        .add_columns(row.id, LETTERS.c.id.label("letter_id"))
+        .add_columns(row.id, row.suggested_title, LETTERS.c.id.label("letter_id"))
         .outerjoin_from(row, Round, Round.id == row.round_id)
         .join(LETTERS, LETTERS.c.id == sa.func.coalesce(row.letter_id, Round.letter_id))
         .where(~row.for_works, sa.true() if member_ids is None else row.member_id.in_(member_ids))

@@ -204,6 +204,7 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
         message=row.message,
         title="" if row.declared_at else row.title,  # A declared title would reveal that there is an answer.
         may_have_title=row.may_have_title,
+        suggested_title=row.suggested_title or "",
         sent_by_name=get_sender_name(session, row),
         for_works=row.for_works,
         assurance=stage.assurance,

@@ -37,6 +37,9 @@ class SignatureRequest(Base):
     language: Mapped[str] = mapped_column(sa.String(35))
     message: Mapped[str] = mapped_column(sa.Text)
     title: Mapped[str] = mapped_column(sa.Text, comment="job title, suggested by the sender or declared")
+    suggested_title: Mapped[str | None] = mapped_column(
+        sa.Text, comment="the job title that staff first gave; shown without a code"
+    )
     may_have_title: Mapped[bool] = mapped_column(
         server_default=sa.false(), comment="a title was suggested, or the person was asked in another case"
     )

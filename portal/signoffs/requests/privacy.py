@@ -58,7 +58,7 @@ def erase_signer(session: Session, act: Actor, *, emails: Collection[str], name:
     query = sa.select(SignatureRequest).where(SignatureRequest.email_key.in_(map(address_key, emails)))
     for row in session.scalars(query.with_for_update()):
         row.name, row.email, row.email_key = name, instead, instead
-        row.message = ""
+        row.message, row.suggested_title = "", None
         erase_details(row)
         row.revoked_at, row.code_hash = row.revoked_at or act.at, None
     session.flush()

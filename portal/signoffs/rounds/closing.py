@@ -221,7 +221,7 @@ def _mark_lapsed(session: Session, act: Actor, row: Round) -> RoundView:
 
 
 def _mark_carried(session: Session, act: Actor, row: Round, *, officer: Actor | None = None) -> RoundView:
-    """Close the round and ask the officers to countersign, except the *officer* who is doing so now."""
+    """Close the round and ask the officers to countersign, except the one who is closing it."""
     _set_closed_state(row, act, RoundState.carried)
     session.add(
         Countersigning(round_id=row.id, state=CountersigningState.open, quorum_lost=False, opened_at=act.at)
@@ -241,7 +241,7 @@ def _mark_carried(session: Session, act: Actor, row: Round, *, officer: Actor | 
         round_=view,
         roles=(Role.officer,),
         context={"tally": counts},
-        with_actor=officer is None,
+        with_actor=False,
     )
     return view
 

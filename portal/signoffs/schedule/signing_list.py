@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
@@ -17,6 +18,11 @@ from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns, parse_work_columns
 from portal.works.lists import service as lists
 from portal.works.lists.earlier_restrictions import inherit_listings
+
+# An ASCII marker needs a space after it, unlike "1.5 Degrees" or "-30-", unless non-ASCII text follows.
+_LIST_MARKER = re.compile(
+    r"(?:[(（]?(?P<number>\d{1,5})(?:[.)](?![!-~])|[．）、](?!\d)|\t)|[-*–](?=\s)|[•・●◦▪·\uf0b7])\s*(?=\S)"
+)
 
 
 class UnseenListError(StaleDataError):
@@ -41,10 +47,18 @@ class ListEntry:
 
 def parse_titles(text: str) -> list[works.WorkRow]:
     """Return a work for each distinct line. Raises `ValidationError` for a line that cannot be a title."""
-    lines = {number: line for number, line in enumerate(text.splitlines(), 1) if line.strip()}
+    lines = {number: line.strip() for number, line in enumerate(text.splitlines(), 1) if line.strip()}
     numbers, problems = list(lines), []
+    titles = _strip_list_markers(list(lines.values()))
+    for number, title in zip(numbers, titles, strict=True):
+        if "\t" in title:
+            message = msg(
+                "Line %(line)s has several columns. Paste only the titles, or upload the spreadsheet.",
+                line=number,
+            )
+            raise ValidationError([FieldError("works_titles", message)])
     rows, _valid = parse_work_columns(
-        {WorkField("title"): list(lines.values())},
+        {WorkField("title"): titles},
         numbers,
         lambda index, _column, error: problems.append(
             FieldError("works_titles", msg("%(what)s (line %(line)s)", what=error, line=numbers[index]))
@@ -53,6 +67,15 @@ def parse_titles(text: str) -> list[works.WorkRow]:
     if problems:
         raise ValidationError(problems)
     return list({row.title: row for row in rows}.values())
+
+
+def _strip_list_markers(lines: list[str]) -> list[str]:
+    """Remove the markers if every line has a bullet, or the lines are numbered in order from 1."""
+    markers = [marker for line in lines if (marker := _LIST_MARKER.match(line))]
+    numbers = [int(marker["number"]) for marker in markers if marker["number"]]
+    if len(markers) < len(lines) or (numbers and numbers != list(range(1, len(lines) + 1))):
+        return lines
+    return [marker.string[marker.end() :] for marker in markers]
 
 
 def is_submitted_by_signing(saved: works.ListView) -> bool:

@@ -52,6 +52,7 @@ from portal.signoffs.preconditions import (
     WITHDRAWAL_CHANGED_MESSAGE,
     get_withdrawal_effect,
 )
+from portal.signoffs.requests.grants import is_outdated_suggestion
 from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.views import unsent_answers
@@ -215,6 +216,7 @@ def render_signing_page(
         is_edited |= unsent_answers.restore_answer(page, form)
     if own is None:
         form.earlier.data = UNSEEN
+        form.title.data = form.title.data or page.suggested_title
     elif not form.seen_answer.data:
         form.seen_answer.data = own.ballot.acts[-1].id if own.ballot.acts else "none"
     if not page.is_title_optional:
@@ -255,7 +257,9 @@ def _prefill_title(page: SigningPage, form: SignoffForm) -> None:
     own = page.own
     if own is None or current_actor().grant or page.entry.signer:
         form.require_title()
-    if own and not (form.title.data or "").strip():
+    title = (form.title.data or "").strip()
+    is_from_link = request.form.get("earlier") == UNSEEN
+    if own and (not title or (is_from_link and db.read(is_outdated_suggestion, current_actor(), title))):
         form.title.data = own.job_title
     if own and not form.english_title.data and form.title.data == own.job_title:
         form.english_title.data = own.english_title

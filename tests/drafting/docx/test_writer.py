@@ -56,7 +56,7 @@ def test_word_export_has_return_instructions_then_both_languages():
         for code in ("en", "ja")
     )
     assert texts == english + japanese
-    assert "open revision 3" in word.live(next(word.body.iter(qualify_name("p"))))
+    assert "on revision 3" in word.live(next(word.body.iter(qualify_name("p"))))
 
 
 def test_demands_use_separate_word_list_per_language():

@@ -355,7 +355,6 @@ def test_superseded_reservation_cannot_be_lifted(scenario):
             {"consents": {"text": True, "mandate": True, "naming": "x", "listing": "y", "corrections": 1}},
             "listing",
         ),
-        ("decline", {}, "reason"),
         ("decline", {"reason": "a\u202eb"}, "reason"),
         ("approve_with_reservation", {}, "reservation"),
         ("approve_with_reservation", {"reservation": {"section_id": "nowhere", "text": "x"}}, "section_id"),

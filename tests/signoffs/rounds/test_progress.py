@@ -1,5 +1,7 @@
 """A round that was sent for signature closes automatically, and staff are notified of its milestones."""
 
+from dataclasses import replace
+
 import pytest
 
 from portal import db
@@ -80,3 +82,12 @@ def test_reminder_goes_only_to_requested_signer_if_there_is_one(scenario):
     assert result.sent == 3
     assert len(list_mail("signoffs/reminder")) == 2
     assert [recipient for recipient, _ in list_mail("signoffs/request")] == [OUTSIDER, OUTSIDER]
+
+
+def test_officer_who_closes_signing_is_not_asked_to_countersign(scenario):
+    send_for_signature(scenario)
+    for member in range(3):
+        scenario.sign(member)
+    closer = replace(scenario.staff, person_id=scenario.officers[0].person_id)
+    db.run(signoffs.close_round, closer, round_id=scenario.round.id)
+    assert len(list_mail("signoffs/countersign")) == 1

@@ -100,7 +100,7 @@ def test_same_signer_reuses_list_with_its_restrictions_in_three_submissions(site
     for _ in range(2):  # A repeated form copies nothing again.
         assert (
             "Your answer has been recorded."
-            in page.press("Confirm and sign", works_choice=site.earlier.id).text
+            in page.press("Sign with these details", works_choice=site.earlier.id).text
         )
     assert list_signed_works(site) == {"Moon": listing, "Secret Sequel": "withheld"}
     assert db.fetch(works.get_latest_submission, **scope(site)).number == 1
@@ -158,7 +158,7 @@ def test_signing_without_list_is_chosen_once(site):
     page = reach_choice(site)
     assert page.value("works_choice") is None
     assert "has not signed with this list before" in page.text
-    page.press("Confirm and sign")
+    page.press("Sign with these details")
     assert get_answer(site).works == 0
     receipt = reach_choice(site).text
     assert "Your answer has been recorded." in receipt
@@ -207,7 +207,7 @@ def test_staff_upload_is_previewed_and_shown_before_signing(site):
     assert paper.value("submission") == db.fetch(works.get_latest_submission, **scope(site)).digest
     page = reach_choice(site)
     assert "The association added this list" in page.text
-    page.press("Confirm and sign")
+    page.press("Sign with these details")
     assert list_signed_works(site) == {"Sun": "public"}
 
 
@@ -225,9 +225,9 @@ def test_staff_cannot_replace_own_list_or_add_one_after_signing_ends(site):
 def test_marked_works_of_a_reused_list_are_shown_before_signing(site, monkeypatch):
     monkeypatch.setattr("portal.signoffs.answers.signing_page.list_marked_titles", lambda *_: ["Moon"])
     start_next_case(site)
-    page = reach_choice(site).press("Confirm and sign", works_choice=site.earlier.id)
+    page = reach_choice(site).press("Sign with these details", works_choice=site.earlier.id)
     assert get_answer(site) is None
-    page.press("Confirm and sign")
+    page.press("Sign with these details")
     assert get_answer(site).works == 2
 
 
@@ -258,7 +258,7 @@ def test_naming_that_hid_the_works_limits_their_reuse(site, naming, limit):
 def test_unsigned_list_is_limited_by_a_choice_two_cases_earlier(site, reuses):
     site.scenario.sign(0, consents=CONSENTS | {"listing": "addressee"})
     start_next_case(site)
-    reach_choice(site).press("Confirm and sign", works_choice=site.earlier.id if reuses else "none")
+    reach_choice(site).press("Sign with these details", works_choice=site.earlier.id if reuses else "none")
     assert get_answer(site).consents.listing == "public"
     start_next_case(site)
     db.run(campaigns.ensure_joined, site.scenario.staff, **scope(site))
@@ -274,7 +274,7 @@ def test_inherited_limit_is_shown_each_time_and_lifted_with_one_choice(site):
     hidden = "publicly: 0. For the recipients only: 0. Not listed: 2."
     site.scenario.sign(0, consents=CONSENTS | {"naming": "unnamed", "listing": "withheld"})
     start_next_case(site)
-    receipt = reach_choice(site).press("Confirm and sign", works_choice=site.earlier.id)
+    receipt = reach_choice(site).press("Sign with these details", works_choice=site.earlier.id)
     assert hidden in receipt.text
     assert "ask the association to return it" in receipt.text
     own_list = receipt.open(f"/campaigns/{site.scenario.campaign_id}/works")
@@ -302,9 +302,11 @@ def test_unsubmitted_list_is_replaced_only_on_request(site):
     (path,) = page.html.xpath("//a[normalize-space(.)='Add work manually']/@href")
     assert page.open(path).value("kind") == "other"
     db.run(works.replace_rows, site.member(0), **scope(site), rows=[*ROWS, works.WorkRow("Sun")])
-    assert "has not been replaced" in stale.press("Confirm and sign", works_choice=site.earlier.id).text
+    assert (
+        "has not been replaced" in stale.press("Sign with these details", works_choice=site.earlier.id).text
+    )
     assert "has not been replaced" in page.open(offer.path).press("Update it first").text
-    page = stale.press("Confirm and sign", works_choice=None)
+    page = stale.press("Sign with these details", works_choice=None)
     assert "Use the list" not in page.text
     assert "3 works" in page.press("View list").text
     assert get_answer(site) is None
@@ -394,7 +396,7 @@ def test_existing_list_is_shown_before_typed_titles_are_added(site, is_submitted
     assert "ownership" not in page.text
     assert get_answer(site) is None
     for _ in range(2):  # A repeated form leads to the same receipt.
-        assert "has been recorded" in page.press("Confirm and sign").text
+        assert "has been recorded" in page.press("Sign with these details").text
     assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld", "Sun": "public"}
 
 

@@ -216,11 +216,11 @@ def test_signing_page_explains_until_when_answer_can_be_changed_or_withdrawn(sit
 @pytest.mark.integration
 def test_rejected_answer_notes_that_earlier_answer_still_applies(site):
     path, signatory = f"/rounds/{open_vote(site)}/sign", site.member(0)
-    page = site.post(signatory, path, 422, decision="decline").get_data(as_text=True)
+    page = site.post(signatory, path, 422, decision="decline", reason="\u202e").get_data(as_text=True)
     assert "Your answer was not sent." in page
     assert "Your earlier answer still applies." not in page
     site.post(signatory, path, **SIGN)
-    page = site.post(signatory, path, 422, decision="decline").get_data(as_text=True)
+    page = site.post(signatory, path, 422, decision="decline", reason="\u202e").get_data(as_text=True)
     assert "Your answer was not sent." in page
     assert "Your earlier answer still applies." in page
 

@@ -48,7 +48,7 @@ def test_works_list_is_confirmed_after_code_and_answer_input_is_kept(site, round
     assert "Your list has 1 work." in page.text
     assert get_answer(site, round_id) is None
     assert page.press("Change answer").value("reservation").strip() == "Too soon."
-    assert RECEIPT in page.press("Confirm and sign").text
+    assert RECEIPT in page.press("Sign with these details").text
     answer = get_answer(site, round_id)
     assert (answer.works, answer.reservation.text, answer.reservation.section_id) == (1, "Too soon.", section)
     assert (answer.consents.naming, answer.consents.listing) == ("addressee", "addressee")
@@ -64,7 +64,7 @@ def test_default_consents_do_not_widen_earlier_choice_even_after_decline(site, r
     page = sign(open_link(site))
     assert "Your company chose differently last time." in page.text
     assert get_answer(site, round_id).decision == "decline"
-    page.press("Confirm and sign")
+    page.press("Sign with these details")
     assert get_answer(site, round_id).consents == consents
 
 
@@ -81,7 +81,7 @@ def test_new_revision_keeps_consents_and_job_title_unless_explicitly_changed(sit
     assert offsets == sorted(offsets)
     page = sign(page, title="")
     assert (page.value("naming"), page.value("title")) == ("unnamed", "General Counsel")
-    page.press("Confirm and sign", naming="public")
+    page.press("Sign with these details", naming="public")
     consents = get_answer(site, round_id).consents
     assert (consents.naming, consents.listing) == ("public", "withheld")
     assert "General Counsel" in sign(open_link(site), title="", listing="withheld").text
@@ -93,15 +93,15 @@ def test_confirmation_page_requires_job_title_if_none_was_given(site, round_id):
     revise(site, round_id)
     page = sign(open_link(site), title="")
     assert "Confirm your answer" in page.text
-    assert "Enter your job title." in page.press("Confirm and sign").text
-    assert RECEIPT in page.press("Confirm and sign", title="Director").text
+    assert "Enter your job title." in page.press("Sign with these details").text
+    assert RECEIPT in page.press("Sign with these details", title="Director").text
 
 
 def test_stale_form_does_not_widen_colleagues_narrower_consent(site, round_id):
     client = site.client(site.member(0))
     page = Page(client, client.get(f"/rounds/{round_id}/sign"))
     site.post(site.member(0), page.path, **SIGN | {"naming": "unnamed"})
-    page.press("Approve and sign").press("Confirm and sign")
+    page.press("Approve and sign").press("Sign with these details")
     answer = get_answer(site, round_id)
     assert (answer.sequence, answer.consents.naming) == (2, "unnamed")
 
@@ -150,7 +150,7 @@ def test_declining_asks_for_reason_but_not_job_title_or_works_list(site, round_i
     page = open_link(site).press("Decline")
     assert (page.status, page.html.xpath("//*[@autofocus]/@name")) == (200, ["reason"])
     assert not read_secrets("signoffs/code")
-    assert RECEIPT in page.press("Send answer", reason="Not now.").enter_code("Confirm and send").text
+    assert RECEIPT in page.press("Send answer").enter_code("Confirm and send").text
     answer = get_answer(site, round_id)
     evidence = answer.act["evidence"]
     assert (answer.decision, answer.act["shown"]["submission"]) == ("decline", None)
@@ -185,7 +185,7 @@ def test_link_page_does_not_reveal_company_answer_or_works_list(site, round_id):
 
     before = read()
     submit_list(site, round_id)
-    sign(open_link(site), naming="unnamed").press("Confirm and sign")
+    sign(open_link(site), naming="unnamed").press("Sign with these details")
     assert get_answer(site, round_id).works == 1
     assert read() == before
 
@@ -221,8 +221,8 @@ def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
 def test_withheld_list_stays_withheld_when_naming_is_widened_on_confirmation(site, round_id):
     request_signer(site, round_id)
     submit_list(site, round_id)
-    sign(open_link(site), listing="withheld").press("Confirm and sign")
-    sign(open_link(site), naming="unnamed").press("Confirm and sign", naming="public")
+    sign(open_link(site), listing="withheld").press("Sign with these details")
+    sign(open_link(site), naming="unnamed").press("Sign with these details", naming="public")
     consents = get_answer(site, round_id).consents
     assert (consents.naming, consents.listing) == ("public", "withheld")
 

@@ -6,10 +6,11 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
 from portal.drafting.follow_ups import create_follow_up_letter
+from portal.signoffs.requests import service as requests
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import voting_site
-from tests.support.scenarios.link_signer import get_answer, request_signer
+from tests.support.scenarios.link_signer import EMAIL, get_answer, request_signer
 from tests.support.scenarios.voting_site import SIGN, open_vote
 
 site = voting_site.site  # the fixture
@@ -56,7 +57,7 @@ def test_follow_up_shows_the_person_to_print_only_after_the_code(site, round_id)
     assert not page.value("printed_name")
     page = sign(page, **CHOICES)
     assert (page.value("printed_name"), get_answer(site, follow_up)) == ("Ada Quill", None)
-    page.press("Confirm and sign")
+    page.press("Sign with these details")
     assert get_answer(site, follow_up).printed_entry["signer"]["name"] == "Ada Quill"
 
 
@@ -67,10 +68,38 @@ def test_number_signed_is_shown_once_identified_without_the_number_asked(site, r
     assert "of 3" not in page.text
     assert page.text.count("By signing, you confirm") == 1
     request_signer(site, round_id)
-    assert "Signed so far" not in open_link(site).text
+    link = open_link(site)
+    assert "Signed so far" not in link.text
+    assert "Participation status" not in link.text
+    assert "Signed so far" in link.press("How many have signed?").enter_code("Continue").text
 
 
 def test_receipt_opens_as_a_thank_you_only_after_answering(site, round_id):
     page = open_signed_in(site, round_id).press("Approve and sign", **CHOICES)
     assert page.html.findtext(".//h1") == "Thank you"
     assert page.open(page.path).html.findtext(".//h1") == "Receipt"
+
+
+def test_link_prefills_staffs_title_and_reveals_a_correction_only_after_the_code(site, round_id, monkeypatch):
+    monkeypatch.setattr("portal.works.service.get_latest_submission", lambda *_args: None)
+    scope = {"round_id": round_id, "member_id": site.member(0).member_id}
+    person = {"name": "Jane Smith", "email": EMAIL, "language": "en"}
+    db.run(requests.request_signature, site.scenario.staff, title="Counsel", **scope, **person)
+    before = open_link(site)
+    assert "Thank you" in before.press("Approve and sign", **CHOICES).enter_code().text
+    sign(open_link(site), title="Chair", **CHOICES)
+    assert open_link(site).text == before.text
+    db.run(requests.resend_request, site.scenario.staff, **scope)
+    assert open_link(site).value("title") == "Counsel"
+    db.run(requests.request_signature, site.scenario.staff, title="Chair", **scope, **person)
+    link = open_link(site)
+    assert link.value("title") == "Counsel"
+    assert link.press("Approve and sign", **CHOICES).enter_code().value("title") == "Chair"
+
+
+def test_pasted_columns_are_rejected_and_kept(site, round_id):
+    request_signer(site, round_id)
+    text = "Sun\nMoon\tAda Quill\t2019"
+    page = open_link(site).press("Approve and sign", title="Chair", works_titles=text, **CHOICES)
+    assert "Line 2 has several columns." in page.text
+    assert page.value("works_titles").strip() == text

@@ -147,9 +147,9 @@ def test_invalid_draft_or_brief_shows_error_location(site):
 @pytest.mark.integration
 def test_incomplete_answer_is_redisplayed_with_error(site):
     round_id = open_vote(site)
-    page = site.post(site.member(0), f"/rounds/{round_id}/sign", 422, decision="decline").get_data(
-        as_text=True
-    )
+    page = site.post(
+        site.member(0), f"/rounds/{round_id}/sign", 422, decision="decline", reason="\u202e"
+    ).get_data(as_text=True)
     assert "Your answer was not sent." in page
     assert re.search(r'<input[^>]* checked[^>]*value="decline"', page)
 

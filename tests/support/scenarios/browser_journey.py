@@ -133,8 +133,9 @@ class Journey:
         member.see("Your answer has been recorded.")
         return member.take_counts()
 
-    def countersign(self, officer, *, subject="", mistype=False):
-        officer.open(self.mail.take(officer.email, r"https?://\S+/rounds/\w+", subject=subject)[0])
+    def countersign(self, officer, *, subject="", mistype=False, by_email=True):
+        if by_email:
+            officer.open(self.mail.take(officer.email, r"https?://\S+/rounds/\w+", subject=subject)[0])
         if mistype:
             officer.enter_credential("Your password", PASSWORD[:-1])
             officer.press("Countersign and issue")
