@@ -156,7 +156,9 @@ def test_search_box_suggests_member_for_kana_query(staff: Person) -> None:
 
 def test_work_can_be_edited_inline_and_the_edit_undone(browser: Browser, portal: RunningPortal) -> None:
     member = sign_in(browser, portal, "taku@hoshizora.example")  # takes part and has no works yet
-    member.clicks("Works")
+    member.clicks("Review and sign")
+    member.clicks("Upload your works list")
+    member.clicks("Open works list")
     for title in ("First Light", "Second Light"):
         member.clicks("Add work manually")
         member.fills("Work title", title)
