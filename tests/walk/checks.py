@@ -52,6 +52,8 @@ def check_input(step: Step, records: Records) -> Iterator[str]:
 
 def _prints_no_signer(step: Step, records: Records) -> bool:
     """Return whether the step recorded an answer that names nobody, and so stores no name to print."""
+    if "sending/sign_on_status.html" in step.result.templates:
+        return records.list_rows("sign_on_request")[-1].naming == "unnamed"
     if "signoffs/receipt.html" not in step.result.templates:
         return False
     consents = records.list_rows("signoff")[-1].consents
