@@ -22,8 +22,11 @@ STATEMENT_LIMITS = {
     "signing page, signed in": 37,
 }
 """The pages that may run more than 15 statements, and their limits."""
-MAX_ROWS_PER_MEMBER = {"status": 2, "members": 1}
-"""The rows that a page may read per member, when half of the members have answered."""
+MAX_ROWS_PER_MEMBER = {"status": 2, "members": 3}
+"""The rows that a page may read per member, when half of the members have answered.
+
+Members reads every company's contact, users and invitations, to compute and filter the invitation states.
+"""
 
 
 def count_all_queries(app, association) -> dict[str, QueryCounts]:
