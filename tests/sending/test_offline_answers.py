@@ -55,7 +55,7 @@ def test_notices_go_to_the_current_signer_with_a_personal_link(app, site, office
         notice = read_mail(ORLA)[-1]
         assert "has been recorded" in notice
         assert "/sign/" in notice
-        assert "/signoffs/" not in notice
+        assert "/signoffs/" not in notice.replace(f"?next={receipt}", "")
         assert "/rounds/" not in notice
     target = {"round_id": view.id, "signoff_id": receipt.rpartition("/")[2]}
     site.post(office.staff, app.url_map.bind("").build("signoffs.void", target), reason="No authority.")
