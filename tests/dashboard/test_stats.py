@@ -230,7 +230,8 @@ def test_draft_works_stats_are_visible_only_to_the_owning_member(app):
     from portal.works import stats
 
     scenario = make_works_scenario()
-    scenario.fill(scenario.one, WorkRow("A", kind=WorkKind.tv, published="2014"))
+    long_list = [WorkRow(f"A {number}", kind=WorkKind.tv, published="2014") for number in range(11)]
+    scenario.fill(scenario.one, *long_list)  # A short list has no chart.
     scenario.fill(scenario.other, WorkRow("B", kind=WorkKind.film, published="1999"))
     text = text_of(
         page(client_with_new_seat(app, scenario.one).get(f"/campaigns/{scenario.campaign_id}/works").text)
