@@ -1,0 +1,191 @@
+"""Find company names and titles of works in typed text. No I/O.
+
+Text and terms are compared word by word, ignoring case, width, accents, punctuation and spacing. A name also
+matches without its legal form, and a title without its volume. `_is_mention` is the only threshold. A mention
+may be a coincidence, so callers show it to a person, who decides.
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Final, NamedTuple
+from urllib.parse import unquote
+
+from portal.core.digest import digest_of
+from portal.lib.company_names import get_base_key, guess_short_keys
+from portal.lib.title_keys import fold, list_short_titles
+
+_HAN_AND_HANGUL: Final = "\u3005-\u3007\u3400-\u9fff\uf900-\ufaff\U00020000-\U0003ffff\uac00-\ud7a3"
+_HIRAGANA: Final = "\u3041-\u3096\u309d\u309e"
+_KATAKANA: Final = "\u30a1-\u30fa\u30fc-\u30fe"
+_MIN_JOINED_LENGTHS: Final = {_HAN_AND_HANGUL: 3, _HIRAGANA: 5, _KATAKANA: 6}
+"""Scripts in which a word can end anywhere, and how long a name must be to count within a run of each."""
+_UNSPACED: Final = "".join(_MIN_JOINED_LENGTHS)
+_TOKEN: Final = re.compile(rf"[{_UNSPACED}]|[^\W_{_UNSPACED}]+|&")
+_INVISIBLE: Final = re.compile("[*]{2}|[\u00ad\u200b-\u200f\u2060\ufe00-\ufe0f\ufeff\U000e0100-\U000e01ef]")
+_OPENING_QUOTE: Final = re.compile(r"([\"'*][^\w\s]*|[“‘„«「『《〈【]\W*)$")
+_CLOSING_QUOTE: Final = re.compile(r"([^\w\s]*[\"'*“]|\W*[”’»」』》〉】])(?![a-z])")
+_SENTENCE_BREAK: Final = re.compile(r"(?<=[.!?])\s+(?=[A-Z]|$)|(?<=。)|\n")
+_STRUCTURAL_KEYS: Final = frozenset({"id", "kind", "type", "style", "align", "digest", "version"})
+_MAX_CONTEXT: Final = 160
+_DISTINCTIVE_LENGTH: Final = 13
+"""A phrase with this many letters seldom spells a term by chance."""
+
+
+@dataclass(frozen=True)
+class Term:
+    """A company's name or a work's title, as registered, and the companies that it belongs to."""
+
+    text: str
+    is_title: bool = False
+    owner_ids: frozenset[str] = frozenset()
+
+
+@dataclass(frozen=True)
+class Mention:
+    """An occurrence of ``term``. ``passage`` is its sentence, shortened if very long."""
+
+    term: Term
+    passage: str
+
+    @property
+    def digest(self) -> str:
+        """An identifier that does not change when other sentences are edited."""
+        return digest_of([fold(self.term.text), self.passage])
+
+
+class _Span(NamedTuple):
+    """The ``words`` that spell a term, and the rest of their sentence."""
+
+    before: str
+    words: str
+    after: str
+
+
+class TermIndex:
+    """Finds *terms*, except where they are, or are part of, a *public* term.
+
+    A text may also repeat the titles and the whole sentences of *repeatable*, a string or JSON value.
+    Building the index takes time linear in the number of terms; searching hardly depends on their number.
+    """
+
+    def __init__(self, terms: Iterable[Term], public: Iterable[Term] = (), repeatable: Any = None) -> None:
+        self._terms = _index_terms(terms)
+        self._public = _index_terms(public if self._terms else ())
+        self._keys = sorted({key for key, _is_title in (*self._terms, *self._public)})
+        self._repeatable = [match for text in _iter_texts(repeatable) for match in self._search(text)]
+
+    def find(self, value: Any, *, is_title: bool = False) -> list[Mention]:
+        """Return the distinct mentions in a string, or in the strings of a JSON value, in order.
+
+        Set *is_title* for a field that holds the title of a work, so that it needs no quotation marks.
+        """
+        mentions = (
+            Mention(term, " ".join("".join(span).split()))
+            for text in _iter_texts(value)
+            for term, span in self._search(text, is_title=is_title)
+            if not any(
+                term == known and (term.is_title or _repeats(span, source))
+                for known, source in self._repeatable
+            )
+        )
+        return list(dict.fromkeys(mentions))
+
+    def _search(self, text: str, *, is_title: bool = False) -> Iterator[tuple[Term, _Span]]:
+        public_end = 0
+        term_ends: dict[str, int] = {}  # A term's short form within its full form is no second mention.
+        for start, end, key in sorted(self._iter_keys(text), key=lambda match: (match[0], -match[1])):
+            span = _Span(
+                _SENTENCE_BREAK.split(text[max(0, start - _MAX_CONTEXT) : start])[-1],
+                text[start:end],
+                _SENTENCE_BREAK.split(text[end : end + _MAX_CONTEXT])[0],
+            )
+            for entry in ((key, False), (key, True)) if end > public_end else ():
+                term, public = self._terms.get(entry), self._public.get(entry)
+                # The short form of a public term does not make another term's full form public.
+                if public and not (term and fold(term.text) == key != fold(public.text)):
+                    public_end = end if _is_mention(public, span, is_title) else public_end
+                elif term and end > term_ends.get(term.text, 0) and _is_mention(term, span, is_title):
+                    term_ends[term.text] = end
+                    yield term, span
+
+    def _iter_keys(self, text: str) -> Iterator[tuple[int, int, str]]:
+        """Yield the start, end and key of each run of tokens that spells a term."""
+        tokens = [(*token.span(), fold(token[0])) for token in _TOKEN.finditer(text if self._keys else "")]
+        for first, (start, _end, _word) in enumerate(tokens):
+            key = ""
+            for _start, end, word in map(tokens.__getitem__, range(first, len(tokens))):
+                key += word
+                position = bisect_left(self._keys, key)
+                if position == len(self._keys) or not self._keys[position].startswith(key):
+                    break
+                if self._keys[position] == key:
+                    yield start, end, key
+
+
+def _is_mention(term: Term, span: _Span, is_title_field: bool) -> bool:
+    """Return True if *span* is written like a name or title, rather than like ordinary words."""
+    before, words, after = span
+    key = fold(words)
+    is_unspaced = re.search(f"[{_UNSPACED}]", words)
+    if not term.is_title:
+        has_legal_form = key == fold(term.text) != fold(get_base_key(term.text))
+        is_in_longer_word = any(
+            len(key) < length and re.fullmatch(f"[{script}]{{2}}", edge)
+            for script, length in _MIN_JOINED_LENGTHS.items()
+            for edge in (before[-1:] + words[0], words[-1] + after[:1])
+        )
+        is_name = is_unspaced or not words.islower() or words in term.text or len(key) >= _DISTINCTIVE_LENGTH
+        is_long_enough = len(key) > 2 or (len(key) == 2 and (is_unspaced or words in term.text))
+        return has_legal_form or bool(is_name and is_long_enough and not is_in_longer_word)
+    if is_title_field or (_OPENING_QUOTE.search(before) and _CLOSING_QUOTE.match(after)):
+        return True
+    if is_unspaced:
+        script_count = sum(bool(re.search(f"[{script}]", words)) for script in _MIN_JOINED_LENGTHS)
+        return len(key) >= (5 if script_count > 1 else 9)
+    # An ordinary phrase has a capital only at the start of a sentence. In a URL, a title has none.
+    later = _TOKEN.findall(words)[1:]
+    has_capital = any(len(word) > 1 and word.isalpha() and not word.islower() for word in later)
+    if len(key) >= _DISTINCTIVE_LENGTH:
+        return has_capital or len(later) >= 4 or bool(later and " " not in words)
+    return has_capital and len(later) >= 2
+
+
+def _repeats(span: _Span, source: _Span) -> bool:
+    """Return True if *span* is within a copy of the sentence of *source*. A bare name is no sentence."""
+    before, after = fold(source.before), fold(source.after)
+    is_sentence = get_base_key("".join(source)) != get_base_key(source.words)
+    return is_sentence and fold(span.before).endswith(before) and fold(span.after).startswith(after)
+
+
+def _index_terms(terms: Iterable[Term]) -> dict[tuple[str, bool], Term]:
+    """Index the terms by each of their keys and ``is_title``. Terms that share a key pool their owners."""
+    index: dict[tuple[str, bool], Term] = {}
+    for term in sorted(terms, key=lambda term: (len(term.text), term.text)):
+        for key in set(map(fold, (term.text, *_list_short_forms(term)))) - {""}:
+            first = index.setdefault((key, term.is_title), term)
+            if not term.owner_ids <= first.owner_ids:
+                index[key, term.is_title] = replace(first, owner_ids=first.owner_ids | term.owner_ids)
+    return index
+
+
+def _list_short_forms(term: Term) -> list[str]:
+    if term.is_title:
+        return list_short_titles(term.text)
+    guesses = guess_short_keys(term.text)
+    return [get_base_key(term.text), *(key for key, is_distinctive in guesses.items() if is_distinctive)]
+
+
+def _iter_texts(value: Any) -> Iterator[str]:
+    """Yield the strings of a JSON value, without URL escapes, bold markers and invisible characters."""
+    if isinstance(value, str):
+        yield _INVISIBLE.sub("", unicodedata.normalize("NFKC", unquote(value)))
+    elif isinstance(value, Mapping):
+        yield from _iter_texts([inner for key, inner in value.items() if key not in _STRUCTURAL_KEYS])
+    elif isinstance(value, list | tuple):
+        for inner in value:
+            yield from _iter_texts(inner)

@@ -1,0 +1,63 @@
+"""The search for names and titles in typed text."""
+
+import pytest
+
+from portal.lib.mentions import Term, TermIndex
+
+NAMES = ["Aoba Animation Ltd", "Next plc", "株式会社ベース"]
+TITLES = ["The House", "September", "Let Me Know", "Starfall Odyssey Vol. 2", "約束", "星降る夜の旅"]
+TERMS = [*map(Term, NAMES), *(Term(title, is_title=True) for title in TITLES)]
+
+
+def find(text, **options):
+    return [mention.term.text for mention in TermIndex(TERMS, **options).find(text)]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "The bill passed the House the next day.",
+        "Captured in **September**. Let me know.",
+        "データベースの削除を約束した。",
+    ],
+)
+def test_ordinary_words_are_not_mentions(text):
+    assert find(text) == []
+
+
+@pytest.mark.parametrize(
+    ("text", "term"),
+    [
+        ("Thanks to ＡＯＢＡ **Ani**mation Ltd.", NAMES[0]),
+        ("https://aoba-animation.example", NAMES[0]),
+        ("We asked Next.", NAMES[1]),
+        ("ベースが署名した。", NAMES[2]),
+        ("They copied “the house.”", TITLES[0]),
+        ("They copied *September*.", TITLES[1]),
+        ("They copied Let Me Know.", TITLES[2]),
+        ("They copied Starfall Odyssey.", TITLES[3]),
+        ("『約束』の複製", TITLES[4]),
+        ("星降る夜の旅の複製", TITLES[5]),
+    ],
+)
+def test_name_or_title_is_found_once(text, term):
+    assert find({"en": [text]}) == [term]
+
+
+def test_public_term_covers_only_its_own_words():
+    public = [Term("Next Wave Ltd"), Term("Aoba Animation Inc.")]
+    assert find("Next Wave and Aoba Animation signed.", public=public) == []
+    assert find("Aoba Animation Ltd and Next signed.", public=public) == NAMES[:2]
+
+
+def test_titles_and_sentences_can_be_repeated_but_names_cannot():
+    letter = ["You copied “September” from Next plc. Stop.", "Next plc"]
+    quote = "We wrote: “You copied ‘September’ from Next plc”"
+    assert find([quote, "“September” is still online."], repeatable=letter) == []
+    assert find(f"{quote}, and Next plc signed.", repeatable=letter) == ["Next plc"]
+
+
+def test_digest_depends_only_on_the_sentence():
+    texts = ("Hello. Next sued. Goodbye.", "Next sued.", "Next signed.")
+    first, same, other = (TermIndex(TERMS).find(text)[0].digest for text in texts)
+    assert first == same != other
