@@ -131,6 +131,9 @@ class Member(Base):
     proposed_names: Mapped[Any] = mapped_column(
         Json, nullable=True, comment="the contact's corrections, by field"
     )
+    proposed_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="when the proposer of the names joined"
+    )
     search_key: Mapped[str] = mapped_column(
         sa.Text, comment="names, reading and codes: portal.core.normalization.build_search_text"
     )

@@ -71,7 +71,13 @@ def register_jobs(jobs: JobRegistry) -> None:
 
 def _handle_member_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
     for view in db.fetch(list_unissued_rounds, payload["member_id"]):
-        db.run(request_name_confirmation, act, round_id=view.id, member_id=payload["member_id"])
+        db.run(
+            request_name_confirmation,
+            act,
+            round_id=view.id,
+            member_id=payload["member_id"],
+            proposal=payload.get("proposal"),
+        )
 
 
 def _handle_person_renamed(act: Actor, payload: Mapping[str, Any]) -> None:

@@ -13,6 +13,7 @@ from tools.datasets import TEST_DATA
 __all__ = ["start"]  # fixtures
 
 pytestmark = pytest.mark.browser
+STAFF_CORRECTION = "Northgate Studios, Inc."
 INVITATION = r"https?://\S+/invitation/\S+"
 
 
@@ -64,7 +65,8 @@ def sign_in_and_approve(journey, contact, *, checked=False):
 
 
 def run_first_week(journey, contacts, corrected_name):
-    first, secretary = contacts[0], journey.set_up()
+    first, second, *others = contacts
+    secretary = journey.set_up()
     import_and_invite(journey, secretary, contacts)
     join_after_resend(journey, secretary, first, corrected_name)
 
@@ -72,24 +74,33 @@ def run_first_week(journey, contacts, corrected_name):
     journey.start_letter(secretary)
     secretary.press("Add all members")
     secretary.press("Continue")
+    secretary.see(corrected_name)
     secretary.press("Send for signature")
-    member = sign_in_and_approve(journey, first, checked=True)
-    for contact in contacts[1:]:
+    sign_in_and_approve(journey, first, checked=True).page.close()
+    member = sign_in_and_approve(journey, second)
+    for contact in others:
         sign_in_and_approve(journey, contact).page.close()
 
-    secretary.open(f"{journey.portal.url}/members")
+    secretary.open(journey.portal.url)
     secretary.press("Accept name")
     journey.wishes.merge(first.company, corrected_name)
+
+    secretary.open(f"{journey.portal.url}/members")
+    secretary.press(second.company)
+    secretary.press("Edit")
+    secretary.fill("Legal name (Latin script)", STAFF_CORRECTION)
+    secretary.press("Save")
+    journey.wishes.merge(second.company, STAFF_CORRECTION)
     member.open(journey.portal.url)
     member.press("Confirm name")
-    member.see(corrected_name)
+    member.see(STAFF_CORRECTION)
     member.press("Confirm name")
 
     text = journey.countersign(secretary)
     member.open(journey.portal.url)
     assert extract_pdf_text(member.download("Download", journey.folder / "own.pdf").read_bytes()) == text
     assert first.company not in text
-    for name in (corrected_name, *(contact.company for contact in contacts[1:])):
+    for name in (corrected_name, STAFF_CORRECTION, *(contact.company for contact in others)):
         assert name in text
 
 

@@ -1,5 +1,6 @@
 """Correcting a company's or a signer's name disturbs nobody else."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import lxml.html
@@ -10,6 +11,7 @@ from portal.campaigns.models import Campaign
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, StaleDataError
 from portal.members import service as members
+from portal.members.models import Member
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import confirm_name
 from portal.signoffs.receipts.document import verify_receipt
@@ -18,7 +20,14 @@ from portal.signoffs.rounds.roll import digest_roll
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.link_signer import Signer, get_answer, read_secrets, request_signer, round_id
+from tests.support.scenarios.link_signer import (
+    EMAIL,
+    Signer,
+    get_answer,
+    read_secrets,
+    request_signer,
+    round_id,
+)
 from tests.support.scenarios.offline_answers import confirm, record_answer, voting
 from tests.support.scenarios.renames import rename_company, rename_signer, run_jobs
 from tests.support.scenarios.voting_site import site
@@ -194,3 +203,61 @@ def test_staff_are_asked_to_verify_a_renamed_signer_for_a_strict_letter(scenario
     (claim,) = db.read(members.list_pending_claims, scenario.staff)
     db.run(members.verify_authority, scenario.staff, claim_id=claim.id, shown=claim.digest)
     assert scenario.sign(0).signoff.approves
+
+
+def propose_name(scenario, **changes):
+    def update(session, act):
+        values = {
+            "contact_email": EMAIL,
+            "joined_at": act.at,
+            "proposed_at": act.at,
+            "proposed_names": {"name_en": NEW},
+        }
+        session.query(Member).filter_by(id=scenario.member_ids[0]).update(values | changes)
+
+    db.run(update, scenario.staff)
+
+
+def test_proposal_is_shown_only_to_staff_and_its_company_until_countersigned(site, round_id):
+    scenario, signer, status = site.scenario, request_signer(site, round_id), f"/rounds/{round_id}"
+    propose_name(scenario)
+    assert NEW not in signer.client.get(signer.path).text
+    assert NEW not in site.get(site.member(1), f"{status}/sign")
+    signer.confirm(signer.start())
+    assert NEW in signer.client.get(f"{status}/sign").text
+    scenario.submissions.clear()
+    scenario.carry(1, 2)
+    for path in ("/", status):
+        assert "Accept name" in site.get(scenario.staff, path)
+    scenario.countersign()
+    assert NEW not in site.get(scenario.staff, status)
+
+
+@pytest.mark.parametrize(
+    ("case", "expected"),
+    [
+        ("own", (NEW, False)),
+        ("other address", (OLD, True)),
+        ("earlier contact", (OLD, True)),
+        ("other spelling", (OLD, True)),
+        ("countersigned", (OLD, False)),
+    ],
+)
+def test_only_the_signers_exact_proposal_counts_as_confirmation(site, round_id, case, expected):
+    scenario, signer = site.scenario, request_signer(site, round_id)
+    changes = {
+        "other address": {"contact_email": "office@company.example"},
+        "earlier contact": {"proposed_at": scenario.staff.at - timedelta(days=1)},
+        "other spelling": {"proposed_names": {"name_en": NEW.upper()}},
+    }
+    propose_name(scenario, **changes.get(case, {}))
+    signer.confirm(signer.start())
+    if case == "countersigned":
+        scenario.submissions.clear()
+        scenario.carry(1, 2)
+        scenario.countersign()
+    member = db.fetch(members.load_member, scenario.member_ids[0])
+    row = replace(members.MemberRow.from_view(member), names={**member.names, "en": NEW})
+    db.run(members.edit_member, scenario.staff, member_id=member.id, row=row, shown=member.digest)
+    run_jobs(scenario.staff.at)
+    assert (get_printed_name(scenario), bool(list_mail(REQUEST))) == expected

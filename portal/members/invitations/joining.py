@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from datetime import datetime
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -78,7 +80,7 @@ def join_as_contact(
     invitation.answered_at = member.joined_at = act.at
     member.contact_name, member.contact_title = name, title
     if proposed:
-        member.proposed_names = proposed
+        member.proposed_names, member.proposed_at = proposed, act.at
         _notify_staff(session, act, member, invitation.id)
     log.append(session, act, "members:invitation:joined", invitation.id, {"member": member.id})
     return proposed
@@ -105,6 +107,18 @@ def _notify_staff(session: Session, act: Actor, member: Member, invitation_id: s
             template="members/name_proposed",
             context={"reader": seat.person_name, "company": dict(member.names)},
         )
+
+
+def list_name_proposals(session: Session) -> list[tuple[MemberView, Mapping[str, str]]]:
+    """Return each current member that has undecided names, with those names. The caller checks access."""
+    is_pending = sa.cast(Member.proposed_names, sa.Text).not_in(["{}", "null"])
+    query = sa.select(Member).where(is_pending, Member.left_at.is_(None)).order_by(Member.id)
+    return [(member_view(row), row.proposed_names) for row in session.scalars(query)]
+
+
+def find_proposer(session: Session, member_id: str, proposed_at: datetime) -> str | None:
+    """Return the email address that proposed a name at that time, unless the contact has changed since."""
+    return session.scalar(sa.select(Member.contact_email).filter_by(id=member_id, joined_at=proposed_at))
 
 
 def decide_proposed_names(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
@@ -17,7 +19,7 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members.forms.joining import NAME_FIELDS, InviteContactsForm
 from portal.members.invitations import contacts
-from portal.members.invitations.joining import decide_proposed_names
+from portal.members.invitations.joining import decide_proposed_names, get_printed_names, list_name_proposals
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.views.base import bp
 from portal.web.access import route
@@ -58,6 +60,17 @@ def invite_contacts() -> ResponseReturnValue:
         "members/invite_contacts.html", form=form, invitees=invitees, digest=digest, is_strict=is_strict
     )
     return page, form.status_code
+
+
+@bp.app_template_global("name_proposals")
+def _list_proposals() -> list[tuple[str, Mapping[str, str], Mapping[str, str]]]:
+    """Return the member ID, current names and proposed names of each proposal that the reader may see."""
+    act = current_actor()
+    return [
+        (member.id, get_printed_names(member), proposed)
+        for member, proposed in db.fetch(list_name_proposals)
+        if act.may(Permission.member_read) or member.id == act.member_id
+    ]
 
 
 @route(bp, "/members/<member_id>/name", Permission.member_edit, methods=["POST"])

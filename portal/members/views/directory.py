@@ -15,7 +15,6 @@ from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.members import filters
 from portal.members import service as members
-from portal.members.invitations.joining import get_printed_names
 from portal.members.invitations.overview import get_join_statuses
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.names import get_order_rule_for_language
@@ -56,9 +55,6 @@ def index() -> ResponseReturnValue:
         "weight": db.fetch(uses_member_weights),
         "reading": current_language() == "ja" and any(member.reading for member in rows),
     }
-    proposers = db.fetch(
-        members.load_members, [key for key, status in statuses.items() if status.proposed_names]
-    )
     return render_template(
         "members/index.html",
         members=rows,
@@ -66,7 +62,6 @@ def index() -> ResponseReturnValue:
         statuses=statuses,
         state_labels=filters.JOIN_STATE_LABELS,
         has_uninvited=any(status.needs_invitation for status in statuses.values()),
-        proposals={member.id: get_printed_names(member) for member in proposers.values()},
         signers=signers,
         signatories=signatories,
         is_strict=is_strict,

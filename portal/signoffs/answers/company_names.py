@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Mapping
+from dataclasses import replace
+from datetime import datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -12,10 +14,14 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
+from portal.members.invitations.joining import find_proposer
 from portal.signoffs import emails, tally
 from portal.signoffs.answers.entry import list_printed_names
 from portal.signoffs.consents import Naming
@@ -23,6 +29,7 @@ from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import RollEntry, Round, SignedName
 from portal.signoffs.preconditions import lock_roll_entry
 from portal.signoffs.receipts.document import build_actor_evidence
+from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import build_round_view, get_roll_line, to_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names, apply_signed_names
 from portal.signoffs.seat_check import require_live_seat
@@ -94,11 +101,20 @@ def store_signed_name(
     log.append(session, act, "signoffs:name:accepted", round_id, {"act": digest_of(columns)})
 
 
-def request_name_confirmation(session: Session, act: Actor, *, round_id: str, member_id: str) -> None:
-    """Email the company's signers if it has a name to confirm, once for each name."""
+def request_name_confirmation(
+    session: Session, act: Actor, *, round_id: str, member_id: str, proposal: Mapping[str, Any] | None = None
+) -> None:
+    """Email the company's signers if it has a name to confirm, once for each name.
+
+    *proposal* has the ``names`` that the contact proposed and the time (``at``). If the contact signed and
+    proposed exactly the new name, the proposal is stored as the confirmation instead.
+    """
     view = build_round_view(session, db.lock_row_shared(session, Round, round_id))
     db.lock_row_readonly(session, RollEntry, round_id, member_id)  # Wait for an answer that is being stored.
     if line := find_name_to_confirm(session, view, member_id):
+        if proposal and (evidence := _build_proposal_evidence(session, view, member_id, proposal)):
+            store_signed_name(session, act, round_id, line, evidence)
+            return
         name = format_name(view, line)
         emails.notify_members(
             session,
@@ -110,3 +126,33 @@ def request_name_confirmation(session: Session, act: Actor, *, round_id: str, me
             about=digest_of(name)[-16:],
             context={"new_name": name},
         )
+
+
+def _build_proposal_evidence(
+    session: Session, view: RoundView, member_id: str, proposal: Mapping[str, Any]
+) -> dict[str, Any] | None:
+    """Return the evidence that the signer proposed the current name, or None if it must be confirmed."""
+    email = find_proposer(session, member_id, datetime.fromisoformat(proposal["at"]))
+    if not email or get_assurance(view.frame) is Assurance.strict:  # Joining needs only an emailed link.
+        return None
+    signed, current = load_names(session, view.id, get_roll_line(session, view.id, member_id))
+    proposed = replace(
+        signed,
+        names={code: proposal["names"].get(f"name_{code}", name) for code, name in signed.names.items()},
+        legal_name=proposal["names"].get("legal_name", signed.legal_name),
+    )
+    answer = tally.get_latest_answers_for(session, view.id, [member_id])[member_id]
+    if format_name(view, proposed) != format_name(view, current) or not _is_signer(
+        session, answer.act["evidence"], email
+    ):
+        return None
+    return {"proposal": {**proposal, "channel": "invitation_link", "by_signer_of": answer.digest}}
+
+
+def _is_signer(session: Session, evidence: Mapping[str, Any], email: str) -> bool:
+    if request := evidence.get("signature_request"):
+        return address_key(request["sent_to"]) == address_key(email)
+    person = identity.find_person(session, email)
+    return (
+        person is not None and Role.signatory in evidence["roles"] and person.id == evidence["person"]["id"]
+    )

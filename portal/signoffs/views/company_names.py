@@ -16,6 +16,7 @@ from portal.signoffs import service
 from portal.signoffs.answers import company_names
 from portal.signoffs.forms.answers import ConfirmNameForm
 from portal.signoffs.rounds.frame import list_issuer_ids
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.views.base import bp, refresh_shown_field
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -51,3 +52,8 @@ def confirm_name(round_id: str) -> ResponseReturnValue:
         "signoffs/confirm_name.html", round=ballot.round, signed=signed, current=current, form=form
     )
     return page, form.status_code
+
+
+@bp.app_template_global("roll_member_ids")
+def _get_roll_member_ids(round_id: str) -> set[str]:
+    return {line.member_id for line in db.fetch(get_roll, round_id)}

@@ -109,7 +109,8 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
     assert "line 2, column name_en" in upload(CSV.replace("Kumo Toys Inc.", "#REF!"), 422)
     assert "recognise the country “XX”" in upload(CSV.replace(",JP,", ",XX,"), 200)
     text = upload(CSV, 200)
-    assert "Ignored columns: works" in text
+    assert "Columns that will not be imported: works" in text
+    assert text.count(": works") == 1
     assert "No members found" in staff.get("/members")
     table = text.split('name="table"')[1].split('value="')[1].split('"')[0]
     assert staff.post("/members/import/confirm", page="/members/import", table=table) == "/members"
