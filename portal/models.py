@@ -32,5 +32,6 @@ _PACKAGES: Final = (
 
 def load_models() -> None:
     """Import each ``models.py``, so that ``Base.metadata`` is complete."""
+    importlib.import_module("portal.campaigns.case_facts")
     for package in _PACKAGES:
         importlib.import_module(f"portal.{package}.models")

@@ -97,22 +97,6 @@ def _parse_stored_items(*items: tuple[str, Any]) -> Consents:
     return parse_consents(value, with_listing="listing" in value)
 
 
-_WIDEST_FIRST: Final[Mapping[str, tuple[object, ...]]] = {
-    "naming": tuple(Naming),
-    "listing": tuple(Listing),
-    "corrections": (True, False),
-}
-
-
-def narrow_consents(consents: Mapping[str, Any], limit: Mapping[str, Any] | None) -> dict[str, Any]:
-    """Return *consents* with each choice that is wider than in *limit* replaced by the one there."""
-    narrowed = dict(consents)
-    for key, order in _WIDEST_FIRST.items():
-        if limit and key in limit and consents.get(key) in order[: order.index(limit[key])]:
-            narrowed[key] = limit[key]
-    return narrowed
-
-
 def fit_consents(consents: Mapping[str, Any], addressee: Mapping[str, Any]) -> dict[str, Any]:
     """Return *consents* as they apply to a letter to *addressee*.
 

@@ -14,6 +14,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.choices import narrow_consents
 from portal.core.actor import Actor
 from portal.core.i18n.messages import SOURCE_LANGUAGE, match_language, msg
 from portal.identity import service as identity
@@ -22,7 +23,6 @@ from portal.letters.record.schema import ScheduledWork
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AmendmentView
-from portal.signoffs.consents import narrow_consents
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.quorum.rules import NO_MINIMUM

@@ -14,6 +14,7 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.choices import narrow_consents
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
@@ -36,7 +37,6 @@ from portal.signoffs.answers.history import (
 )
 from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
 from portal.signoffs.answers.signing_page import may_have_signed
-from portal.signoffs.consents import narrow_consents
 from portal.signoffs.disclosure.notices import mentions_offered_title
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import APPROVALS, Round

@@ -9,13 +9,14 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns.choices import narrow_consents
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.identity.people.email_addresses import address_key
 from portal.signoffs import tally
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
-from portal.signoffs.consents import Listing, Naming, fit_consents, narrow_consents
+from portal.signoffs.consents import Listing, Naming, fit_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.frame import list_issuer_ids

@@ -21,12 +21,13 @@ from wtforms import (
 from wtforms.validators import InputRequired, Length, Optional
 from wtforms.widgets import CheckboxInput
 
+from portal.campaigns.choices import narrow_consents
 from portal.core.actor import step_up_binding
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.core.statements import is_statement
 from portal.signoffs.answers.confirmation import UNSEEN
-from portal.signoffs.consents import fit_consents, narrow_consents
+from portal.signoffs.consents import fit_consents
 from portal.signoffs.forms.printed_person import PrintedPersonFields
 from portal.signoffs.models import APPROVALS, CloseCode, Decision, RoundState, Visibility
 from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding, get_printed_person

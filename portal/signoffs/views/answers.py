@@ -9,6 +9,7 @@ from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.campaigns.choices import narrow_consents
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError, NotFound, PortalError, StaleDataError
@@ -36,7 +37,7 @@ from portal.signoffs.answers.entry import (
 )
 from portal.signoffs.answers.reservations import RESERVATION_CHANGED_MESSAGE
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page, load_supplement_page
-from portal.signoffs.consents import describe_listing, narrow_consents
+from portal.signoffs.consents import describe_listing
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import (
     NO_LIST,

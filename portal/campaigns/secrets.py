@@ -1,0 +1,146 @@
+"""Decide which names and titles are secret in a case, and find them in typed text.
+
+A secret is a name or title that a company chose to withhold or remove, whether or not it signed, or the title
+in a member's evidence that its owner has not agreed to show. Silence creates no other secret, and nothing is
+secret from its own company. Callers check access, and show the results only to staff.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from dataclasses import dataclass, field
+from functools import lru_cache
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.campaigns.case_facts import LISTS, OFFERS, TEXTS, TITLES
+from portal.campaigns.choices import load_choices
+from portal.campaigns.models import Campaign
+from portal.lib.mentions import Mention, Term, TermIndex
+from portal.lib.title_keys import fold
+from portal.members import service as members
+from portal.members.aliases import map_aliases
+from portal.members.member_merge import list_company_ids, map_merged_ids
+
+
+def find_secrets(
+    session: Session,
+    campaign_id: str,
+    value: Any,
+    *,
+    reader_id: str | None = None,
+    is_public: bool = False,
+    is_title: bool = False,
+) -> list[Mention]:
+    """Return the passages of a string or JSON *value* that may reveal a secret.
+
+    *reader_id* is the only company that will read it, if any. A text may repeat the titles and sentences of
+    the letters that were sent for signature or, if it *is_public*, sealed. See also `TermIndex.find`.
+    """
+    secret, public = list_terms(session, campaign_id) if value else ((), ())
+    if not secret:
+        return []
+    texts = session.execute(sa.select(TEXTS).filter_by(campaign_id=campaign_id))
+    letters = [row.document for row in texts if row.is_sealed or not is_public]
+    mentions = _build_index(secret, public, json.dumps(letters)).find(value, is_title=is_title)
+    own_ids = list_company_ids(session, reader_id) if reader_id else ()
+    return [mention for mention in mentions if mention.term.owner_ids.isdisjoint(own_ids)]
+
+
+@lru_cache(maxsize=2)  # One form can have many texts, and indexing a catalogue is slow.
+def _build_index(secret: tuple[Term, ...], public: tuple[Term, ...], letters_json: str) -> TermIndex:
+    return TermIndex(secret, public, json.loads(letters_json))
+
+
+def list_terms(
+    session: Session, campaign_id: str, *, edition: str = "public"
+) -> tuple[tuple[Term, ...], tuple[Term, ...]]:
+    """Return the terms that are secret from the readers of *edition*, and those agreed to be shown to them.
+
+    The name of a company that has made no choice is in neither. A title that one company withholds is secret
+    even if another lists it, because it may be a joint work.
+    """
+    allowed = frozenset({"public", edition})
+    choices, merged = load_choices(session, campaign_id), map_merged_ids(session)
+    choices |= {key: choices[into_id] for key, into_id in merged.items() if into_id in choices}
+    is_named = {key: choice["naming"] in allowed for key, choice in choices.items() if "naming" in choice}
+    is_listed = {
+        key: is_named.get(key, True) and choice.get("listing", "public") in allowed
+        for key, choice in choices.items()
+    }
+    aliases = map_aliases(session)
+    association = members.find_association(session, None)
+    recipient = session.get_one(Campaign, campaign_id).addressee["names"]
+    secret: list[Term] = []
+    public = [
+        Term(name) for name in (*recipient.values(), *(association.names.values() if association else ()))
+    ]
+    for member in members.roll_members(session, sorted(is_named)):
+        names = {*member.names.values(), member.legal_name, *aliases.get(member.member_id, ())} - {""}
+        terms = public if is_named[member.member_id] else secret
+        terms += [Term(name, owner_ids=frozenset({member.member_id})) for name in sorted(names)]
+    lists = sa.select(LISTS).filter_by(campaign_id=campaign_id).order_by(LISTS.c.version, LISTS.c.id)
+    offered = frozenset(
+        (row.member_id, title)
+        for row in session.execute(sa.select(OFFERS).filter_by(campaign_id=campaign_id))
+        for title in filter(None, (row.texts["work"], row.work))
+    )
+    sources = _Sources(session, tuple(session.execute(lists)), offered, frozenset(is_listed.items()), allowed)
+    secret_titles, public_titles = _split_titles(sources)
+    return (*secret, *secret_titles), (*public, *public_titles)
+
+
+@dataclass(frozen=True)
+class _Sources:
+    """Everything that decides which titles are secret. A version of a list never changes."""
+
+    session: Session = field(compare=False)
+    lists: tuple[Any, ...]
+    offered: frozenset[tuple[str, str]]
+    is_listed: frozenset[tuple[str, bool]]
+    allowed: frozenset[str]
+
+
+@lru_cache(maxsize=2)
+def _split_titles(sources: _Sources) -> tuple[list[Term], list[Term]]:
+    """Return the secret titles and the public ones."""
+    is_listed = dict(sources.is_listed)
+    withheld, removed, shown = set[Term](), set[Term](), set[Term]()
+    for (owner_id, title), consents in _load_title_consents(sources).items():
+        term = Term(title, is_title=True, owner_ids=frozenset({owner_id}))
+        is_offered = (owner_id, title) in sources.offered
+        if not is_listed.get(owner_id, not is_offered) or consents - {"removed"} - sources.allowed:
+            withheld.add(term)
+        elif "removed" in consents:
+            removed.add(term)
+        elif owner_id in is_listed:
+            shown.add(term)
+    # A work is often removed from one list because it belongs on another, which may then show it.
+    withheld_keys = {fold(term.text) for term in withheld}
+    return [*withheld, *removed], [term for term in shown if fold(term.text) not in withheld_keys]
+
+
+def _load_title_consents(sources: _Sources) -> dict[tuple[str, str], set[str]]:
+    """Map each owner's submitted or offered titles to their consents in its last submission and its draft.
+
+    A title that one of those no longer has is ``removed``.
+    """
+    by_list: dict[str, dict[str, set[str]]] = {row.id: defaultdict(set) for row in sources.lists}
+    query = sa.select(TITLES).where(TITLES.c.list_id.in_(list(by_list)))
+    for list_id, consent, *titles in sources.session.execute(query) if by_list else ():
+        for title in filter(None, titles):
+            by_list[list_id][title].add(consent)
+    current: dict[str, dict[bool, dict[str, set[str]]]] = defaultdict(dict)
+    for row in sources.lists:
+        current[row.member_id][row.is_draft] = by_list[row.id]
+    return {pair: set[str]() for pair in sources.offered} | {
+        (row.member_id, title): {
+            consent for works in current[row.member_id].values() for consent in works.get(title, {"removed"})
+        }
+        for row in sources.lists
+        if not row.is_draft
+        for title in by_list[row.id]
+    }
