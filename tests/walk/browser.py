@@ -150,6 +150,8 @@ class Page:
     @property
     def is_completion(self) -> bool:
         """Whether the submission that led here is over: it was neither refused nor needs another form."""
+        if "works/preview.html" in self.templates:  # Shown again if its settings were changed.
+            return False
         return self.was_redirected and not self.is_interruption and not self.is_error
 
     @property
