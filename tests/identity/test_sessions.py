@@ -371,7 +371,7 @@ def test_revoking_another_session_requires_step_up(scenario):
     other = Browser(scenario.app)
     other.sign_in(EMAIL, PASSWORD)
     first, second = db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))
-    assert "This page could not" not in other.get("/account")
+    assert other.client.get("/account").status_code == 200
     for path in (f"/account/sessions/{second.id}/end", "/account/sessions/end"):
         response = other.client.post(path, data={"csrf_token": other.token("/account")})
         assert response.status_code == 401

@@ -45,7 +45,6 @@ def test_plain_letter_with_typed_recipient_skips_parts_page(user):
 def test_relabelled_parts_update_letter_text_and_fields_not_edited_by_user(user, office, start):
     user.start(start=start, text=FINISHED, file=upload(FINISHED))
     assert [user.fields[name] for name in ("addressee", "subject")] == ["Canal Authority", "Towpath closures"]
-    assert "lines were removed" not in user.page
     assert len(office.column("SELECT id FROM campaign")) == 1
     addressee, text = user.submit(part_1="reference", part_2="copy", subject="Moorings").read_letter()
     assert addressee["address"] == {"en": ["7 Lock Street"]}

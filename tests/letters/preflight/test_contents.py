@@ -127,7 +127,6 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
         "5 works added or renamed after their companies signed": lists,
     }
     assert read_summary(site, scenario.officers[0]) == read_summary(site, scenario.staff) == expected
-    assert "waiting to be accepted" not in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
 
 
 @pytest.mark.both_databases

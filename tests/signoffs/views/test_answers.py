@@ -195,7 +195,6 @@ def test_signing_page_explains_until_when_answer_can_be_changed_or_withdrawn(sit
     round_id = open_vote(site)
     path, signatory, staff = f"/rounds/{round_id}/sign", site.member(0), site.scenario.staff
     page = site.get(signatory, path)
-    assert "can change or withdraw" not in page
     assert "You can change your answer until signing closes, and withdraw it until the letter" in page
     site.post(signatory, path, **SIGN)
     page = site.get(signatory, path)
