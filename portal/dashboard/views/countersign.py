@@ -58,7 +58,7 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
         message = msg("This letter has already been issued.")
     else:
         issuance.seal_if_quick(act, issue_id=issue.id, house=installation)
-        message = msg("Letter issued. It will be emailed to everyone who was asked to sign.")
+        message = msg("Letter issued. It will be emailed to the signatories.")
         if original := db.read(drafting.get_letter, act, letter_id=issue.letter_id).supplements:
             message, round_id = (
                 msg("Countersigned. The new signatures are being added to the letter."),
