@@ -233,7 +233,7 @@ def test_text_with_an_offered_title_is_reported_at_each_step_and_not_issued(case
     offer(case, work=OFFERED)
     case.add_sentence(f"One example is “{OFFERED}”.")
     findings = db.read(check_draft, case.staff, letter_id=scenario.letter_id, house=case.installation)
-    assert any(f"the work “{OFFERED}”" in finding.message.render("en") for finding in findings)
+    assert any(f"mentions “{OFFERED}”" in finding.message.render("en") for finding in findings)
     case.vote()
     [named] = db.fetch(list_unconsented_mentions, scenario.round, case.staff.at)
     assert (named.mention.term, named.has_answered) == (OFFERED, True)

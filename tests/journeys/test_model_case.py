@@ -12,6 +12,7 @@ from unittest.mock import patch
 import lxml.etree
 import pytest
 import time_machine
+from flask import template_rendered
 
 from portal.letters.seal.signer import make_self_made_ca
 from tests.journeys.model_case import STAFF, START, Company, ModelCase, Visitor
@@ -136,6 +137,7 @@ def _issue_letter(case: ModelCase) -> str:
     for company, prompt in PROMPTS.items():
         case.offer_evidence(company, prompt)
     case.wait_until("2026-11-12T08:00")
+    assert len(_list_warnings(case)) <= 3
     case.request_signatures()
     for company in case.companies:
         case.answer(company)
@@ -183,6 +185,7 @@ def _follow_up(case: ModelCase) -> str:
     case.wait_until("2026-12-21T08:00")
     editor = case.open_next_steps().follow("/follow-up").submit(deadline="2027-01-22")
     case.draft = editor.path.removesuffix("/edit")
+    assert _list_warnings(case) == []
     case.request_signatures()
     for company in case.companies:
         if company.naming:
@@ -202,6 +205,14 @@ def _collect_mandates(case: ModelCase) -> None:
     case.open_next_steps().follow("/negotiation").submit(
         decision="cleared", outside_counsel="三日月法律事務所", reason="対価は各社が個別に定める。"
     )
+
+
+def _list_warnings(case: ModelCase) -> list[str]:
+    """Return the warnings that the current draft's Review page shows."""
+    contexts = []
+    with template_rendered.connected_to(lambda _app, context, **_extra: contexts.append(context), case.app):
+        case.staff.open(f"{case.draft}/review")
+    return [check.sentence.render("en") for check in contexts[-1]["checks"]]
 
 
 def _find_mail(case: ModelCase, to: str, subject: str) -> list[str]:

@@ -25,7 +25,6 @@ CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
         content_checks.check_sender,
     ),
     ("categories", msg("The members’ industries are stated."), content_checks.check_categories),
-    ("flagships", msg("All featured members are taking part."), consistency_checks.check_flagships),
     ("product", msg("The product and its release date are stated."), content_checks.check_product),
     ("example", msg("At least one observed fact is supported by an exhibit."), content_checks.check_example),
     ("law", msg("Specific legal provisions are cited."), content_checks.check_law),

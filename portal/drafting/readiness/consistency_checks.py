@@ -320,21 +320,6 @@ def _describe_hold(text: str, language: str, inputs: ReadinessInput) -> LazyMess
     return msg("This wording could be read as %(meaning)s. Consider checking with counsel.", meaning=meaning)
 
 
-def check_flagships(reading: CheckContext) -> Iterator[CheckResult]:
-    """Check that the brief highlights well-known members, and that they have joined the campaign."""
-    flagships = reading.brief.coalition.flagships
-    if not flagships:
-        message = msg("Consider featuring well-known members or works to attract attention.")
-        yield CheckResult("flagships", Severity.mind, message, "brief")
-    joined_names = {
-        normalize_for_matching(name) for names in reading.given.members for name in names.values()
-    }
-    for flagship in flagships:
-        if normalize_for_matching(flagship.member) not in joined_names:
-            message = msg("%(name)s is a featured member but is not taking part.", name=flagship.member)
-            yield CheckResult("flagships", Severity.mind, message, "brief")
-
-
 # --- Annexes, whose letters depend on what is attached when the letter is sent ---
 
 

@@ -33,22 +33,18 @@ def check_letter_readiness(
     if letter.supplements:
         return ()
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
-    joined_ids = [
-        participant.member_id
-        for participant in campaigns.list_participants(session, campaign.id)
-        if participant.state == "joined"
-    ]
     brief = briefs.brief_from_json(letter.brief) if letter.from_template else None
+    is_follow_up = not letter.origins  # It has its letter's brief, but was not composed from the clauses.
     by_text = holds.load_holds_by_text(session, holds.LETTER_KIND, letter.id)
     return checks.run_readiness_checks(
         ReadinessInput(
             document=document,
-            brief=brief,
+            brief=None if is_follow_up else brief,
             association=members.get_association(session).names,
             origins=letter.origins,
             clauses={clause.id: clause for clause in load_current_clauses(session)},
             exhibits=frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id)),
-            members=tuple(member.names for member in members.roll_members(session, joined_ids)),
+            members=(),
             country=detect_country(
                 campaign.addressee.get("address") or (brief.addressee.address if brief else {})
             ),

@@ -35,6 +35,7 @@ from portal.drafting.wizard.steps import (
 from portal.drafting.wizard.validation import validate_steps
 from portal.evidence import service as evidence
 from portal.members import service as members
+from portal.members.registry.ordering import list_member_ids
 
 
 class StaleStepError(StaleDataError):
@@ -106,7 +107,7 @@ def get_wizard_state(session: Session, act: Actor, *, campaign_id: str) -> Wizar
         title=campaign.title,
         addressee=campaign.addressee,
         exhibits=tuple(_exhibit_to_json(exhibit) for exhibit in evidence.load_exhibits(session, campaign_id)),
-        members=_load_members(session, campaign_id),
+        members=_load_members(session, act),
         clauses=tuple(clause for clause in clauses if check_clause_usable(clause, act.at.date()) is None),
         jurisdictions=tuple(parts.get(WizardStep.law, {}).get("jurisdictions", ())),
         default_languages=("en",) if association and not association.uses_japanese else (),
@@ -230,19 +231,15 @@ def _exhibit_to_json(exhibit: evidence.ExhibitView) -> dict[str, Any]:
     return {key: value for key, value in fields.items() if value}
 
 
-def _load_members(session: Session, campaign_id: str) -> tuple[WizardMember, ...]:
-    joined = [
-        participant.member_id
-        for participant in campaigns.list_participants(session, campaign_id)
-        if participant.state == "joined"
-    ]
+def _load_members(session: Session, act: Actor) -> tuple[WizardMember, ...]:
+    """Return every current member, because the signers are chosen after the questionnaire."""
     return tuple(
         WizardMember(
             member.names,
             member.names.get(member.language) or next(iter(member.names.values())),
             member.category,
         )
-        for member in members.roll_members(session, joined)
+        for member in members.roll_members(session, list_member_ids(session, act, language=act.language))
     )
 
 

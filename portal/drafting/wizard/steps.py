@@ -201,7 +201,7 @@ def get_step_for_error(problem: FieldError) -> WizardStep | None:
 def split_brief(brief: Mapping[str, Any], known: WizardContext) -> dict[WizardStep, dict[str, Any]]:
     """Split an existing brief into steps, omitting the fields that the campaign supplies.
 
-    Flagship members are kept only if they participate in this campaign.
+    Flagship members are kept only if they are still members.
     """
     parts = {
         step: {key: brief[key] for key in keys if key in brief and key != "exhibits"}

@@ -115,8 +115,8 @@ def _check_supplement_omissions(full: Mapping[str, Any]) -> Iterator[Finding]:
 
 
 def check_images(full: Mapping[str, Any]) -> Iterator[Finding]:
-    """Remind staff that `check_disclosure` cannot read an image in the body."""
-    if any("image" in block for block in iter_blocks(full)):
+    """Remind staff that an image in the body is not searched. A supplement's text cannot change."""
+    if "supplements" not in full and any("image" in block for block in iter_blocks(full)):
         message = msg(
             "Images are not searched for withheld names. Check that no image in the text shows a company "
             "or a work that may need to be withheld."

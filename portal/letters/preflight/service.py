@@ -34,14 +34,13 @@ from portal.letters.preflight.countries import check_countries
 from portal.letters.preflight.findings import OVERDUE, Finding
 from portal.letters.preflight.mandates import check_mandates
 from portal.letters.preflight.planned import build_planned_record
+from portal.letters.preflight.review_note import note_mentions
 from portal.letters.preflight.roll import check_dropped_members
 from portal.letters.preflight.supporters import check_duplicates, check_entries, check_resending
 from portal.letters.record import schema as records
 from portal.letters.record.omissions import omit_exhibit_urls
 from portal.letters.record.supporters import list_supporters
 from portal.letters.register import queries
-from portal.letters.register.case_names import list_sealed_ids
-from portal.letters.register.public_text import iter_withheld
 from portal.lib.company_names import get_base_key
 from portal.members import service as members
 from portal.members.aliases import map_aliases
@@ -82,19 +81,25 @@ def run_preflight(
     choice: Publication | None = None,
     opened_on: date | None = None,
     seal: Iterable[Finding] = (),
+    mentions: Iterable[Finding] | None = None,
 ) -> tuple[Finding, ...]:
     """Return everything that is wrong with issuing the record *full*, blocking findings first.
 
     *is_final* says that no more answers are expected. *choice* is what is to be published. *seal* is the
     result of `check_seal`, and *opened_on* the day on which the vote opened. Before that day, the readiness
     checks compare the seal's expiry and the demands' deadlines with the planned end of the vote instead.
+    *mentions* replaces the search for withheld names that layouts up to 7 use.
     """
     published = publication.apply_publication_choice(full, choice)
+    if mentions is None:
+        mentions = (
+            *disclosure.check_disclosure(full, works, is_final=is_final, published=published),
+            *publication.check_publication(full, works, choice),
+        )
     findings = [
         *seal,
-        *disclosure.check_disclosure(full, works, is_final=is_final, published=published),
+        *mentions,
         *disclosure.check_images(full),
-        *publication.check_publication(full, works, choice),
         *check_statement(full, works),
         *_check_supporters(full),
         *layout.check_printing(published, works),
@@ -175,7 +180,11 @@ def check_planned_letter(
         full["supplements"] = queries.describe_supplemented_letter(session, original)
     choice = publication.find_publication_choice(session, planned.letter.id, full["sections"])
     findings = run_preflight(
-        _add_sample_reference(session, full, house), works, is_final=False, choice=choice
+        _add_sample_reference(session, full, house),
+        works,
+        is_final=False,
+        choice=choice,
+        mentions=note_mentions(session, planned.letter.campaign_id, full, choice),
     )
     return (
         *check_mandates(session, full, planned.letter.campaign_id),
@@ -184,22 +193,7 @@ def check_planned_letter(
         *check_countries(session, full),
         *(() if original else check_dropped_members(session, planned)),
         *(() if original else check_resending(session, planned.letter.id)),
-        *(() if original else _check_case_secrets(session, planned)),
     )
-
-
-def _check_case_secrets(session: Session, planned: PlannedLetter) -> Iterator[Finding]:
-    """Warn before a later letter shows its signers a name or title that the sealed letters withhold."""
-    campaign_id = planned.letter.campaign_id
-    if not list_sealed_ids(session, campaign_id):
-        return
-    for term in dict.fromkeys(iter_withheld(session, campaign_id, planned.document.as_json(), is_new=True)):
-        message = msg(
-            "The letter mentions %(name)s, which is not public in this case. Every company that you ask will "
-            "read it. If a company withheld it earlier, that company must now sign and make it public.",
-            name=term,
-        )
-        yield Finding("mention", message, fix="text")
 
 
 def check_draft(session: Session, act: Actor, *, letter_id: str, house: Installation) -> tuple[Finding, ...]:

@@ -90,12 +90,7 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     revision = CheckResult(
         "revision", Severity.good, msg("Companies will be asked to sign revision %(n)s.", n=facts.revision)
     )
-    problems = tuple(
-        result
-        for result in facts.text
-        # Unmatched flagships are reported by the roll checks instead.
-        if result.standing is not Severity.good and not (result.code == "flagships" and facts.strangers)
-    )
+    problems = tuple(result for result in facts.text if result.standing is not Severity.good)
     return (
         revision,
         *(problems or (CheckResult("text", Severity.good, msg("The text is complete.")),)),

@@ -163,7 +163,8 @@ def collect_readiness_facts(
             else officers
         ),
         unsettled=len(works.list_unsettled_claims(session, letter.campaign_id, _get_submission_ids(lines))),
-        strangers=coalition.unknown if coalition else (),
+        # A follow-up has no origins. It inherits its featured members, so staff could not correct them.
+        strangers=coalition.unknown if coalition and letter.origins else (),
         seal=seal,
         collects_works=campaign.collects_works,
         allows_empty_roll=rule["condition"] == NO_MINIMUM,

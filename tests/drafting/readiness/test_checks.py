@@ -172,8 +172,6 @@ BROKEN = {
     "an annex that is not attached": (with_paragraph("rights", "See Annex D.", "別紙Dをご覧ください。"), {"annexes"}),
     "broken paragraphs": (with_text_replaced(" on behalf of ", " in the hope that you will read this letter\n" * 3 + "on behalf of "), {"paragraphs"}),
     "typed signatories": (with_text_replaced("Yours faithfully,", "Yours faithfully,\nWithdrawn Wharf Ltd"), {"typed_signatories"}),
-    "a flagship that left": (replace(GOOD, members=()), {"flagships"}),
-    "no flagship": (brief(coalition=Coalition()), {"flagships"}),
     "a boycott": (with_paragraph("talks", "Until then none of the Members will license.", "それまで会員は一致して許諾を拒否します。"), {"competition"}),
 }  # fmt: skip
 
@@ -200,7 +198,7 @@ def test_example_of_each_jurisdiction_passes_readiness_checks(jurisdiction):
     )
     assert letter.country == {"jp": "US", "uk": "GB", "us": "US", "eu": "DE"}[jurisdiction]
     failed = {item.code for item in run_readiness_checks(letter) if item.standing is not Severity.good}
-    assert failed <= ({"flagships"} if not brief.coalition.flagships else set())
+    assert not failed
 
 
 @pytest.mark.parametrize("name", BROKEN)

@@ -333,3 +333,15 @@ def test_wizard_rejects_members_and_unknown_steps_or_campaigns(app: Flask, scena
     staff = client_of(app, scenario.staff)
     assert staff.get(wizard_url(scenario, "nothing")).status_code == 404
     assert staff.get(f"/campaigns/{'0' * 32}/brief/law").status_code == 404
+
+
+def test_member_can_be_featured_before_it_takes_part(scenario: SignoffScenario) -> None:
+    campaign = db.run(
+        campaigns.create_campaign,
+        scenario.staff,
+        title={"en": "Next"},
+        summary={},
+        addressee={"names": {"en": "Mirage"}},
+    )
+    state = db.read(wizard.get_wizard_state, scenario.staff, campaign_id=campaign.id)
+    assert [member.names["en"] for member in state.known.members] == ["Company 0, Inc.", "Company 1, Inc."]

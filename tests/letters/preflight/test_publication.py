@@ -53,11 +53,12 @@ def test_promise_in_the_wording_of_an_earlier_release_overrides_the_questionnair
 
 
 @pytest.mark.integration
-def test_a_letter_published_without_names_cannot_mention_a_member(portal):
+def test_a_letter_published_without_names_is_sent_with_a_note_if_it_mentions_a_member(portal):
     choose(portal, "letter")
     mention(portal, "Company 0, Inc.")
-    with pytest.raises(Conflict, match="will be published without member names"):
-        portal.open()
+    page = portal.get(portal.scenario.staff, f"/drafts/{portal.scenario.letter_id}/review")
+    assert "You chose to publish this letter without member names." in page
+    portal.open()
 
 
 @pytest.mark.integration

@@ -1,0 +1,68 @@
+"""List the members and secrets that a letter mentions in one note, before anyone is asked to sign it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.campaigns.case_facts import TEXTS
+from portal.campaigns.secrets import list_terms
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.composition.brief import Publication
+from portal.letters.preflight.findings import Finding
+from portal.letters.record.redaction import list_member_names
+from portal.lib.mentions import Mention, Term, TermIndex
+from portal.signoffs.disclosure.passages import list_party_names
+
+
+def note_mentions(
+    session: Session, campaign_id: str, full: Mapping[str, Any], choice: Publication | None
+) -> Iterator[Finding]:
+    """Yield at most one warning for the planned record *full*, and none for a supplement's fixed text.
+
+    A member is not listed if it has agreed to be named, or if a sealed letter has the same sentence.
+    """
+    if "supplements" in full:
+        return
+    secret, public = list_terms(session, campaign_id)
+    parties = [Term(name) for name in list_party_names(full)]
+    asked = [
+        Term(name, owner_ids=frozenset({entry["member"]}))
+        for entry in full["signatories"]["named"]
+        for name in list_member_names(entry)
+    ]
+    sealed = session.scalars(sa.select(TEXTS.c.document).filter_by(campaign_id=campaign_id, is_sealed=True))
+    text = [full.get(part) for part in ("subject", "sections", "delivery", "addressee", "contact")]
+    is_nameless = choice is Publication.letter
+    secrets = TermIndex(secret, [*parties, *public]).find(text)
+    members = TermIndex(asked, parties if is_nameless else [*parties, *public], list(sealed)).find(text)
+    if secrets or members:
+        yield Finding("mention", _describe(secrets, members, is_nameless=is_nameless), fix="text")
+
+
+def _describe(secrets: list[Mention], members: list[Mention], *, is_nameless: bool) -> LazyMessage:
+    message = msg(
+        "The letter mentions %(names)s. The text is printed as written, even if a company does not sign or "
+        "asks not to be named.",
+        names=_join_terms([*secrets, *members]),
+    )
+    if is_nameless:
+        message = msg("%(note)s You chose to publish this letter without member names.", note=message)
+    if secrets:
+        message = msg(
+            "%(note)s Not public in this case: %(names)s. Every company that you ask will read the text.",
+            note=message,
+            names=_join_terms(secrets),
+        )
+    return message
+
+
+def _join_terms(mentions: Iterable[Mention]) -> str:
+    """List each title, and one spelling of each company's name."""
+    labels: dict[object, str] = {}
+    for term in (mention.term for mention in mentions):
+        labels.setdefault(term.text if term.is_title else term.owner_ids, f"“{term.text}”")
+    return ", ".join(labels.values())
