@@ -17,6 +17,8 @@ from werkzeug.middleware.proxy_fix import ProxyFix
 from whitenoise import WhiteNoise
 
 import portal.privacy.views  # noqa: F401 - adds its routes to the dashboard's blueprint
+from portal.correspondence.text_upgrade import record_hidden_texts
+from portal.web import keep_or_edit
 from portal import cli, config, db, hooks
 from portal.api import routes as rest_api
 from portal.api import views as api
@@ -158,6 +160,7 @@ def _open_installation(settings: Settings) -> Installation:
         installation = stored_settings.use_stored_settings(open_installation(settings))
         if not db.is_schema_behind(db.get_database()):
             db.fetch(log.require_consistent, installation.log_key)
+            record_hidden_texts()
     except (
         NoteError,
         SealKeyError,
@@ -215,6 +218,7 @@ def _init_request_handling(app: Flask) -> None:
     app.before_request(resume.offer_new_code)
     app.before_request(access.check_access)
     submissions.init(app)
+    keep_or_edit.init(app)
 
 
 def _add_middleware(

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from flask import Response
 
+from portal.letters.register.public_text import find_withheld
+from portal import db
+from portal.web.context import current_actor
 from portal.web.components.tables import TableQuery
 from portal.web.responses import make_download_response
 
@@ -16,3 +19,8 @@ def download_response(data: bytes, mimetype: str, name: str) -> Response:
 def needs_contacts(wanted: TableQuery) -> bool:
     """Return True if `select_board_page` needs every member's last contact for this query."""
     return wanted.sort in {"answer", "last"} or wanted.get_filter("vote") in {"lost", "locked"}
+
+
+def find_withheld_term(campaign_id: str, value: object) -> str | None:
+    """Return the name or title for which release 0.4 hid *value*. It is None for anyone but staff."""
+    return db.fetch(find_withheld, campaign_id, value) if current_actor().is_staff else None

@@ -15,6 +15,7 @@ from flask import Blueprint, Response, jsonify, request
 from flask.blueprints import BlueprintSetupState
 from sqlalchemy.orm import Session
 
+from dataclasses import replace
 from portal import db
 from portal.api import openapi
 from portal.api.auth.tokens import ApiCaller, authenticate_token
@@ -163,8 +164,9 @@ def _run_write(
             else (execute(session, act), False)
         )
 
+    kept = frozenset(request.headers.get("Keep-Passages", "").replace(",", " ").split())
     try:
-        text, is_replay = db.run(execute_once, caller.act)
+        text, is_replay = db.run(execute_once, replace(caller.act, kept_passages=kept))
     except StaleDataError as error:
         if operation.edits:  # The resource changed between the If-Match check and the service's lock.
             raise PreconditionFailedError from error

@@ -10,6 +10,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.campaigns.sharing import require_shareable
 from portal import db
 from portal.audit import log
 from portal.campaigns.letter_options import (
@@ -226,6 +227,8 @@ def update_campaign(
     if letter_options is not None:
         row.letter_options = _to_stored_options(letter_options, _get_issuers(row))
     row.strict = row.strict if strict is None else strict
+    for language, text in sorted(summary.items() - row.summary.items()):
+        require_shareable(session, campaign_id, f"summary_{language}", text, act=act)
     row.title, row.addressee, row.summary = dict(title), dict(addressee), dict(summary)
     row.order_rule, row.search_key = order_rule, _build_search_key(title, addressee)
     log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})

@@ -1,53 +1,168 @@
-"""Keep withheld names and titles out of the text that staff share with members.
+"""Ask staff before they share a text that may mention a secret, and record the texts that stay hidden.
 
-The search belongs to `portal.letters`, which is in a higher layer. `portal.hooks` connects the two.
+`portal.campaigns.secrets` decides what is secret. A text is hidden under a key: the ID of a response,
+delivery or inquiry, or else the text itself. Apart from `is_publishable`, reading searches nothing.
 """
 
 from __future__ import annotations
 
-from typing import Any, Protocol
+from collections.abc import Collection, Mapping
+from typing import Any, Final
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
+from portal.audit import log
+from portal.campaigns.models import HiddenText
+from portal.campaigns.secrets import find_secrets
 from portal.core.actor import Actor
-from portal.core.errors import FieldError, ValidationError
+from portal.core.digest import digest_of, hash_token
+from portal.core.errors import PassageError, UnconfirmedPassagesError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.lib.mentions import Mention
+from portal.members.service import roll_members
+
+PUBLIC: Final = "\0public"
+"""The scope of a passage that staff kept for everyone outside the association."""
+EVERY_TEXT: Final = "\0all"
+"""The key that hides all of a case's texts, until `correspondence.text_upgrade` has checked them."""
+_KEPT: Final = "campaigns:passage:kept"
 
 
-class _Search(Protocol):
-    def __call__(
-        self, session: Session, campaign_id: str, value: Any, reader_id: str | None, *, is_new: bool
-    ) -> str | None: ...
+def check_texts(
+    session: Session, campaign_id: str, fields: Mapping[str, Any], reader_id: str | None, scope: str | None
+) -> list[PassageError]:
+    """Return an error for each passage of the *fields* that may be a secret from *reader_id*, or from anyone.
+
+    Passages that staff kept earlier in *scope*, which is `PUBLIC` or a stored text, are left out.
+    """
+    return [
+        PassageError(
+            field,
+            msg("%(name)s cannot be named publicly. Remove the name.", name=mention.term.text)
+            if scope == PUBLIC
+            else msg("%(name)s cannot be named to other companies. Remove the name.", name=mention.term.text),
+            mention.term.text,
+            mention.passage,
+            tuple(owner.names for owner in roll_members(session, sorted(mention.term.owner_ids))),
+            mention.digest,
+        )
+        for field, text in fields.items()
+        if text
+        for mention in find_secrets(session, campaign_id, text, reader_id=reader_id, is_public=scope == PUBLIC)
+        if not (scope and _was_kept(session, campaign_id, scope, mention))
+    ]
 
 
-_search: _Search | None = None
+def require_kept(
+    session: Session,
+    act: Actor | None,
+    campaign_id: str,
+    fields: Mapping[str, Any],
+    reader_id: str | None = None,
+    scope: str | None = None,
+) -> None:
+    """Log that the actor kept each passage that `check_texts` finds.
 
-
-def configure_withheld_search(search: _Search | None) -> None:
-    """Install `portal.letters.register.public_text.find_withheld` for this process."""
-    global _search  # noqa: PLW0603 - set at startup, like the mailer
-    _search = search
+    If one was not kept, raise `UnconfirmedPassagesError` for a page, and `ValidationError` for a program.
+    Both reveal the secret, so call this only for text that staff wrote.
+    """
+    problems = check_texts(session, campaign_id, fields, reader_id, scope)
+    if unkept := [problem for problem in problems if not (act and problem.digest in act.kept_passages)]:
+        raise UnconfirmedPassagesError(unkept) if act and act.is_interactive else ValidationError(unkept)
+    for problem in problems:
+        assert act is not None
+        subject = _name_decision(campaign_id, scope or fields[str(problem.where)], problem.digest)
+        log.append(session, act, _KEPT, subject, {"campaign": campaign_id, "passage": problem.digest})
 
 
 def require_shareable(
-    session: Session, campaign_id: str, field: str, text: str, reader_id: str | None = None
+    session: Session, campaign_id: str, field: str, text: str, reader_id: str | None = None, *, act: Actor | None = None
 ) -> None:
-    """Raise `ValidationError` if *text* has a term that is withheld from *reader_id*, or from any member.
+    """Apply `require_kept` to a new *text* for the member *reader_id*, or for all members."""
+    require_kept(session, act, campaign_id, {field: text}, reader_id)
+    if act and reader_id is None:
+        unhide(session, campaign_id, text.strip())  # An earlier text with the same words may be hidden.
 
-    The error names the term, so call this only for text that staff wrote.
-    """
-    if _search and (term := _search(session, campaign_id, text, reader_id, is_new=True)):
-        message = msg("%(name)s cannot be named to other companies. Remove the name.", name=term)
-        raise ValidationError([FieldError(field, message)])
+
+def _was_kept(session: Session, campaign_id: str, scope: str, mention: Mention) -> bool:
+    subject = _name_decision(campaign_id, scope, mention.digest)
+    return log.find_entry_position(session, _KEPT, subject) is not None
+
+
+def _name_decision(campaign_id: str, scope: str, digest: str) -> str:
+    return hash_token(digest_of([campaign_id, scope.split(), digest]))
+
+
+def find_secret_term(session: Session, campaign_id: str, value: Any) -> str | None:
+    """Return the first secret in a text or JSON *value* that will leave the case. Show it only to staff."""
+    return next((found.term.text for found in find_secrets(session, campaign_id, value, is_public=True)), None)
 
 
 def drop_unshareable(session: Session, campaign_id: str, text: str, reader_id: str) -> str:
-    """Return a stored *text* for sending again, or "" if `require_shareable` would now reject it."""
-    return "" if _search and _search(session, campaign_id, text, reader_id, is_new=True) else text
+    """Return a stored *text* for sending again, or "" if it is hidden or would raise the question."""
+    problems = check_texts(session, campaign_id, {"": text}, reader_id, None)
+    return "" if problems or is_hidden(session, campaign_id, text, reader_id) else text
+
+
+def is_publishable(session: Session, campaign_id: str, value: Any) -> bool:
+    """Return False if a public text is hidden, or has a secret that staff have not kept.
+
+    It is searched on reading, so that a name leaves the public pages as soon as its company removes it.
+    """
+    return not (is_hidden(session, campaign_id, value) or check_texts(session, campaign_id, {"": value}, None, PUBLIC))
+
+
+def hide_if_secret(session: Session, campaign_id: str, key: str, text: str, *, is_exhibit: bool = False) -> bool:
+    """Hide *key*, and return True, if *text* has a passage that staff have not kept."""
+    found = find_secrets(session, campaign_id, text)
+    owners = [one.term.owner_ids for one in found if not _was_kept(session, campaign_id, text, one)]
+    if owners:
+        hide(session, campaign_id, key, frozenset[str]().union(*owners))
+    return bool(owners)
+
+
+def hide(session: Session, campaign_id: str, key: str, owner_ids: Collection[str] = ()) -> None:
+    """Hide *key* from members. If all of its secrets have the same single owner, that company still sees it."""
+    row = session.get(HiddenText, (campaign_id, hash_token(key)))
+    readers = {*owner_ids, *([row.reader_id] if row else ())} if owner_ids else set()
+    reader_id = readers.pop() if len(readers) == 1 else None
+    session.merge(HiddenText(campaign_id=campaign_id, key_hash=hash_token(key), reader_id=reader_id))
+    session.flush()
+
+
+def unhide(session: Session, campaign_id: str, keys: Any) -> None:
+    """Stop hiding a key, or the keys in a JSON value."""
+    if hashes := [*map(hash_token, list_strings(keys))]:
+        session.execute(sa.delete(HiddenText).filter_by(campaign_id=campaign_id).where(HiddenText.key_hash.in_(hashes)))
+
+
+def is_hidden(session: Session, campaign_id: str, keys: Any, reader_id: str | None = None) -> bool:
+    """Return True if a key, or any in a JSON value, is hidden from *reader_id*, or from any member."""
+    texts = list_strings(keys)
+    rows = db.list_related(session, HiddenText.campaign_id, campaign_id) if texts else ()
+    hidden = {row.key_hash for row in rows if reader_id is None or row.reader_id != reader_id}
+    return not hidden.isdisjoint(map(hash_token, [EVERY_TEXT, *texts]))
 
 
 def is_withheld(session: Session, act: Actor, campaign_id: str, value: Any) -> bool:
     """Return True if the stored text or JSON *value* must be hidden from the actor."""
-    if act.is_staff or _search is None:
-        return False
-    return _search(session, campaign_id, value, act.member_id, is_new=False) is not None
+    return not act.is_staff and is_hidden(session, campaign_id, value, act.member_id)
+
+
+def list_unchecked_cases(session: Session) -> list[str]:
+    """Return the IDs of the campaigns in which `EVERY_TEXT` is hidden."""
+    return list(session.scalars(sa.select(HiddenText.campaign_id).filter_by(key_hash=hash_token(EVERY_TEXT))))
+
+
+def list_strings(value: Any) -> list[str]:
+    """Return the non-empty strings in a JSON value."""
+    if isinstance(value, Mapping | list | tuple):
+        items = value.values() if isinstance(value, Mapping) else value
+        return [text for item in items for text in list_strings(item)]
+    return [value] if value and isinstance(value, str) else []
+
+
+def configure_withheld_search(search: object) -> None:
+    """Do nothing. Programs written for release 0.4 call this, but the search needs no setup now."""

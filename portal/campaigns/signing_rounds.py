@@ -49,6 +49,12 @@ def has_live_round(session: Session, campaign_id: str) -> bool:
     return bool(session.scalar(sa.select(is_live)))
 
 
+def has_issued_letter(session: Session, campaign_id: str) -> bool:
+    """Return True if a round of the campaign was frozen for issuing."""
+    in_case = LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
+    return bool(session.scalar(sa.select(sa.exists().where(*in_case, ROUNDS.c.frozen_at.is_not(None)))))
+
+
 def is_numbered(session: Session, letter_id: str) -> bool:
     """Return the ``numbered`` option of the letter's open or carried round, or else of its campaign.
 

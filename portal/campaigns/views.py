@@ -20,7 +20,7 @@ from portal.campaigns.forms import (
 )
 from portal.campaigns.models import STAGE_TRANSITIONS, ParticipationState, Stage
 from portal.campaigns.service import STAGE_LABELS
-from portal.campaigns.sharing import is_withheld
+from portal.campaigns.sharing import is_hidden, is_withheld
 from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
@@ -38,8 +38,13 @@ _MAX_BULK_INVITES = 500
 
 @bp.app_template_filter("shared_in")
 def _filter_shared(value: object, campaign_id: str) -> object:
-    """Return what staff wrote, or "" if it has a name or title that is withheld from the reader."""
+    """Return what staff wrote, or "" if it is hidden from the reader."""
     return "" if not value or db.read(is_withheld, current_actor(), campaign_id, value) else value
+
+
+@bp.app_template_global("is_hidden_from_members")
+def _is_hidden_from_members(campaign_id: str, value: object) -> bool:
+    return current_actor().is_staff and db.fetch(is_hidden, campaign_id, value)
 
 
 @bp.app_template_global()

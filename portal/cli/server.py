@@ -126,6 +126,7 @@ def up(workers: int, port: int | None = None, host: str | None = None) -> None:
     An empty installation prints a one-time setup link, or with RENSHO_DEMO=yes is filled with demo data.
     Stop with Ctrl-C.
     """
+    from portal.correspondence.text_upgrade import record_hidden_texts
     from portal import db
 
     settings = get_settings()
@@ -138,6 +139,7 @@ def up(workers: int, port: int | None = None, host: str | None = None) -> None:
     _warn_about_seal()
     if db.is_schema_behind(db.get_database()):
         db.run_migrations(db.get_database())
+        record_hidden_texts()
     lines: list[str] = []
     if settings.demo:
         from portal.rehearsal import demo

@@ -23,12 +23,14 @@ def init_(admin: str | None, name: str) -> None:
 
     An empty installation gets a one-time setup link. With --admin, that person is invited instead.
     """
+    from portal.correspondence.text_upgrade import record_hidden_texts
     from portal import db
     from portal.members import service as members
 
     print_storage_locations()
     if db.is_schema_behind(db.get_database()):
         db.run_migrations(db.get_database())
+        record_hidden_texts()
     if db.is_schema_at_head(db.get_database()):
         print_message(msg("The database is up to date."))
     else:

@@ -134,7 +134,8 @@ class Actor:
     association. ``factors`` are those used at sign-in, and ``proof`` is the step-up proof for this action.
     ``authority`` is the person's basis for acting, worded as it was recorded with the seat.
     ``grant`` is set if the roles come from a signature request, and limits them to its campaign.
-    ``address`` is the client's IP address.
+    ``address`` is the client's IP address. ``kept_passages`` are the digests of the passages that staff
+    chose to share although they may be a secret. If ``is_interactive``, a page can ask about any others.
     """
 
     at: datetime
@@ -150,6 +151,8 @@ class Actor:
     factors: tuple[Factor, ...] = ()
     proof: StepUpProof | None = None
     grant: RequestGrant | None = None
+    kept_passages: frozenset[str] = frozenset()
+    is_interactive: bool = False
 
     @property
     def is_supporter(self) -> bool:

@@ -7,7 +7,7 @@ or a line of output. Other code must not swallow them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import ClassVar
@@ -31,6 +31,29 @@ class FieldError:
     def location(self) -> str | LazyMessage:
         """The human-readable location; empty if the error concerns the input as a whole."""
         return self.where if isinstance(self.where, LazyMessage) else describe_error_location(self.where)
+
+
+@dataclass(frozen=True)
+class PassageError(FieldError):
+    """A ``passage`` that may mention the secret ``term`` of the companies with the names ``owners``.
+
+    Show it only to staff, who keep the passage by sending back its ``digest``.
+    """
+
+    term: str
+    passage: str
+    owners: tuple[Mapping[str, str], ...]
+    digest: str
+
+
+class UnconfirmedPassagesError(Exception):
+    """Staff must edit or keep these passages. It is no `PortalError`, so that no view catches it."""
+
+    code: ClassVar[str] = "unconfirmed"
+
+    def __init__(self, problems: Iterable[PassageError]) -> None:
+        super().__init__(self.code)
+        self.problems = tuple(problems)
 
 
 class PortalError(Exception):

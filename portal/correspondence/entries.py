@@ -6,6 +6,8 @@ from datetime import datetime
 
 from sqlalchemy.orm import Session
 
+from typing import Any
+from portal.correspondence.dto import ResponseView
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
@@ -63,6 +65,15 @@ def void_entry(session: Session, act: Actor, *, campaign_id: str, entry_id: str,
         entry_id,
         {"campaign": campaign_id, "reason": digest_of(reason)},
     )
+
+
+def record_response(session: Session, act: Actor, *, replaces: str | None, **values: Any) -> ResponseView:
+    """Call `service.record_response`, and void the earlier version that it *replaces*, if any."""
+    if replaces:
+        campaign_id = service.get_correspondence_issue(session, act, issue_id=values["issue_id"]).campaign_id
+        reason = msg("Replaced by an edited version.").render(act.language)
+        void_entry(session, act, campaign_id=campaign_id, entry_id=replaces, reason=reason)
+    return service.record_response(session, act, **values)
 
 
 def link_demand(session: Session, act: Actor, *, issue_id: str, number: int, repeats: str) -> None:

@@ -81,6 +81,7 @@ class ResponseForm(Form):
     from_text = StringField(_l("Response from"), [InputRequired(), Length(max=500)])
     summary = TextAreaField(_l("Short summary"), [InputRequired(), Length(max=8_000)])
     file = FileField(_l("Copy of the response"))
+    file_name = StringField(_l("File name"), [Length(max=200)])
 
     numbers: tuple[int, ...] = ()
 
@@ -93,7 +94,7 @@ class ResponseForm(Form):
         return {number: Assessment(self.demand_field(number).data) for number in self.numbers}
 
 
-def build_response_form(demands: tuple[Demand, ...]) -> ResponseForm:
+def build_response_form(demands: tuple[Demand, ...], **defaults: Any) -> ResponseForm:
     """Build a response form with a required assessment field, with no default, for each demand."""
     fields: dict[str, Any] = {
         f"demand_{demand.number}": RadioField(
@@ -102,7 +103,7 @@ def build_response_form(demands: tuple[Demand, ...]) -> ResponseForm:
         for demand in demands
     }
     fields["numbers"] = tuple(demand.number for demand in demands)
-    form: ResponseForm = type("AssessedResponseForm", (ResponseForm,), fields)()
+    form: ResponseForm = type("AssessedResponseForm", (ResponseForm,), fields)(data=defaults)
     return form
 
 

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns.sharing import require_shareable
+from portal.campaigns.sharing import is_withheld, require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -26,7 +26,6 @@ from portal.correspondence.dto import Attachment, InquiryView, build_inquiry_vie
 from portal.correspondence.models import INQUIRY_TRANSITIONS, Inquiry, InquiryExhibit, InquiryState
 from portal.correspondence.signatories import list_signatory_members
 from portal.correspondence.visibility import may_pursue_case, require_participant
-from portal.letters.register.public_text import find_withheld
 
 MAX_INQUIRY_EXHIBITS: Final = 10
 
@@ -57,7 +56,7 @@ def get_inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView
 
 def _to_view(session: Session, act: Actor, row: Inquiry) -> InquiryView:
     view = build_inquiry_view(row)
-    is_hidden = not act.is_staff and find_withheld(session, row.campaign_id, row.answer, act.member_id)
+    is_hidden = is_withheld(session, act, row.campaign_id, row.id)
     return replace(view, answer=None) if is_hidden else view
 
 
@@ -152,7 +151,7 @@ def answer_inquiry(session: Session, act: Actor, *, inquiry_id: str, answer: str
     row = db.lock_row(session, Inquiry, inquiry_id)
     row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.answered, msg("This enquiry"))
     row.answer = validators.validate_required_text("answer", answer)
-    require_shareable(session, row.campaign_id, "answer", answer, row.member_id)
+    require_shareable(session, row.campaign_id, "answer", answer, row.member_id, act=act)
     row.answered_at = act.at
     log.append(session, act, "correspondence:inquiry:answered", row.id, {"campaign": row.campaign_id})
     emails.notify_inquiry_answered(

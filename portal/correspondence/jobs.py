@@ -8,7 +8,8 @@ from functools import partial
 from portal import db
 from portal.config import Settings
 from portal.core.actor import Actor
-from portal.correspondence import announcements, email_outcomes, emails
+from portal.correspondence import announcements, email_outcomes, emails, text_review
+from portal.campaigns.sharing import MENTIONS_JOB
 from portal.correspondence.escalation import case_file
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.letters.installation import Installation
@@ -21,6 +22,7 @@ def register_jobs(jobs: JobRegistry) -> None:
         emails.REPLIES_JOB,
         lambda act, payload: db.run(announcements.announce_responses, act, **payload),
     )
+    jobs.add_handler(Lane.slow, MENTIONS_JOB, text_review.report_mentions)
     jobs.add_periodic(
         Lane.fast,
         "correspondence.record_outcomes",

@@ -298,6 +298,8 @@ def _queue_copy(
         for enclosure in draft.enclosures
     ]
     session.add_all(rows)
+    for row in rows:
+        service.hide_secret_entry(session, row, None if row.is_copy else address)
     return rows
 
 

@@ -67,7 +67,7 @@ from portal.drafting.service import load_letter, may_read_letter
 from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
-from portal.letters.register.public_text import find_withheld
+from portal.campaigns import sharing
 from portal.letters.register.queries import get_issue_row
 
 __all__ = [
@@ -212,25 +212,30 @@ def _track_demands(
 
 
 def _to_response_view(session: Session, act: Actor, row: Response, access: MemberAccess) -> ResponseView:
-    """Omit the whole text if it has a withheld term, because its context could identify the company."""
+    """Omit the whole text of a hidden response, because its context could identify the company."""
     view = build_response_view(row, access)
-    if _is_withheld(session, act, row.issue_id, [row.from_text, row.summary, row.file_name]):
+    if _is_withheld(session, act, row):
         return replace(view, from_text="", summary="", file=None)
     return view
 
 
 def _to_delivery_view(session: Session, act: Actor, row: Delivery, access: MemberAccess) -> DeliveryView:
     view = build_delivery_view(act, row, access)
-    if _is_withheld(session, act, row.issue_id, [row.to_text, row.tracking, row.slip_name, row.proof_name]):
+    if _is_withheld(session, act, row):
         return replace(view, to_text="", tracking=None, slip=None, proof=None)
     return view
 
 
-def _is_withheld(session: Session, act: Actor, issue_id: str, texts: list[str | None]) -> bool:
-    if act.is_staff:
-        return False
-    campaign_id = get_issue_row(session, issue_id).campaign_id
-    return find_withheld(session, campaign_id, texts, act.member_id) is not None
+def _is_withheld(session: Session, act: Actor, row: Delivery | Response) -> bool:
+    return not act.is_staff and sharing.is_withheld(
+        session, act, get_issue_row(session, row.issue_id).campaign_id, row.id
+    )
+
+
+def hide_secret_entry(session: Session, row: Delivery | Response, *texts: str | None) -> bool:
+    """Hide the entry, and return True, if its new *texts* may mention a secret. Internal to this package."""
+    campaign_id = get_issue_row(session, row.issue_id).campaign_id
+    return sharing.hide_if_secret(session, campaign_id, row.id, "\n".join(filter(None, texts)))
 
 
 def _select_deliveries(act: Actor) -> sa.Select[Delivery]:
@@ -329,6 +334,7 @@ def prepare_delivery(
     )
     session.add(row)
     session.flush()
+    hide_secret_entry(session, row, row.to_text, row.tracking)
     log_delivery(session, act, row, "prepared")
     return build_delivery_view(act, row)
 
@@ -384,6 +390,7 @@ def _dispatch(
     row.tracking = validators.validate_optional_text("tracking", tracking, 200) or row.tracking
     if slip is not None:
         row.slip_digest, row.slip_name = slip.digest, slip.name
+    hide_secret_entry(session, row, tracking, row.slip_name)
     log_delivery(session, act, row, "dispatched")
     return build_delivery_view(act, row)
 
@@ -398,6 +405,7 @@ def confirm_delivery(
     row.confirmed_at = _validate_outcome_time(row, at, act.at)
     if proof is not None:
         row.proof_digest, row.proof_name = proof.digest, proof.name
+    hide_secret_entry(session, row, row.proof_name)
     log_delivery(session, act, row, "confirmed")
     return build_delivery_view(act, row)
 
@@ -447,6 +455,7 @@ def record_response(
 ) -> ResponseView:
     """Record a response from the addressee, with an assessment for each of the letter's demands.
 
+    A text that may mention a secret is hidden from other companies until staff share it.
     Raise `ValidationError` if an assessment is missing or refers to an unknown demand.
     """
     require_permission(act, Permission.response_record)
@@ -468,7 +477,9 @@ def record_response(
     session.flush()
     payload = {"issue": issue.id, "assessed": row.assessed, "file": row.file_digest}
     log.append(session, act, "correspondence:response:recorded", row.id, payload)
-    emails.announce_replies(session, act, issue.campaign_id, row.id)
+    is_hidden = hide_secret_entry(session, row, row.from_text, row.summary, row.file_name)
+    if not (is_hidden and act.is_interactive):  # Otherwise, it is announced when staff share it.
+        emails.announce_replies(session, act, issue.campaign_id, row.id)
     return build_response_view(row)
 
 

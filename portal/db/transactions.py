@@ -13,6 +13,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, OperationalError
 from sqlalchemy.orm import Session
 
+from portal.core.errors import UnconfirmedPassagesError
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, DatabaseBusyError, DatabaseUnreachableError, PortalError
 from portal.core.i18n.messages import msg
@@ -160,7 +161,7 @@ def run(
         result = _run_with_retry(use_case, act, *args, **kw)
         outcome = "done"
         _committed.set(act.request_id)
-    except PortalError as error:
+    except (PortalError, UnconfirmedPassagesError) as error:
         outcome = error.code
         raise
     finally:

@@ -14,7 +14,6 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_excluded_members
-from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.annexes import assign_annex_letters
 from portal.core.errors import Conflict, NotFound
@@ -288,8 +287,6 @@ def add_revision(
 ) -> RevisionView:
     """Add the next revision. Internal to drafting: the caller locks the letter and checks access and text."""
     require_editable_text(view)
-    if not view.supplements:  # A supplement's note is generated.
-        require_shareable(session, view.campaign_id, "note", note)
     follow_subject(session, act, view, document.subject)
     row = Revision(
         id=new_id(),

@@ -11,6 +11,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.campaigns.sharing import require_shareable
 from portal import db
 from portal.audit import log
 from portal.campaigns.declines import list_excluded_members
@@ -191,6 +192,7 @@ def publish_revision(
     if view.latest is not None and view.latest.digest == document.digest:
         raise Conflict(msg("Nothing has changed since revision %(n)s.", n=view.latest.number))
     holds.require_cleared_text(session, letter_id, document)
+    require_shareable(session, view.campaign_id, "note", note, act=act)
     revision = add_revision(session, act, view, document, note=note, kind=kind)
     if notify:
         emails.notify_revision_published(

@@ -13,7 +13,8 @@ from sqlalchemy.orm import Session
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import is_hidden_from
-from portal.campaigns.sharing import is_withheld
+from portal.campaigns.sharing import hide_if_secret, is_withheld, list_strings, unhide
+from portal.campaigns.signing_rounds import has_issued_letter
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
@@ -143,6 +144,7 @@ def add_exhibit(
     session.add(row)
     session.flush()
     _log_file_event(session, act, "evidence:exhibit:added", row)
+    _hide_new_secrets(session, row, {**texts, "file_name": row.file_name})
     return _to_view(row)
 
 
@@ -209,7 +211,37 @@ def edit_exhibit(
         row.edited_at = act.at
     session.flush()
     log.append(session, act, "evidence:exhibit:edited", row.id, details)
+    _hide_new_secrets(session, row, changes)
     return _to_view(row)
+
+
+def map_exhibit_texts(exhibit: Mapping[str, Any]) -> dict[str, str]:
+    """Map each typed text to the form in which it is searched. The work is quoted, since it is a title."""
+    fields = ("title", "note", "url", "prompt", "product", "file_name", "work")
+    texts = list_strings([exhibit.get(name) for name in fields])
+    return {text: f"“{text}”" if text == exhibit.get("work") else text for text in texts}
+
+
+def _hide_new_secrets(session: Session, row: Exhibit, texts: Mapping[str, Any]) -> None:
+    """Until a letter is issued, an exhibit belongs to the draft, which all signers share."""
+    if not _to_view(row).offered_by and has_issued_letter(session, row.campaign_id):
+        for key, text in map_exhibit_texts(texts).items():
+            hide_if_secret(session, row.campaign_id, key, text, is_exhibit=True)
+
+
+def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, public: Any) -> None:
+    """Hide from members each description with a secret, unless the new *public* edition's exhibits have it.
+
+    *frozen* are the exhibits as the letter's record has them.
+    """
+    shown, exhibits = set(list_strings(public)), load_exhibits(session, campaign_id)
+    offered = {view.number for view in exhibits if view.offered_by}
+    by_staff = (exhibit for exhibit in (*frozen, *map(vars, exhibits)) if exhibit["number"] not in offered)
+    for key, text in {item for exhibit in by_staff for item in map_exhibit_texts(exhibit).items()}:
+        if key in shown:
+            unhide(session, campaign_id, key)
+        else:
+            hide_if_secret(session, campaign_id, key, text, is_exhibit=True)
 
 
 def remove_exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView:
@@ -308,7 +340,7 @@ def list_exhibits(session: Session, act: Actor, *, campaign_id: str) -> tuple[Ex
 
 
 def is_shared(session: Session, act: Actor, view: ExhibitView) -> bool:
-    """Return False if the exhibit's description has a name or title that is withheld from the actor.
+    """Return False if the exhibit's description is hidden from the actor.
 
     Another company's offer is never shared: its file, file name and work can all identify the company.
     A company that is not signing sees only what `is_hidden_from` allows.
@@ -325,8 +357,8 @@ def is_shared(session: Session, act: Actor, view: ExhibitView) -> bool:
         is_public=not view.addressee_only,
     ):
         return False
-    texts = [view.title, view.note, view.url, view.prompt, view.product, view.file_name]
-    return not is_withheld(session, act, view.campaign_id, {"work": view.work, "texts": texts})
+    texts = list(map_exhibit_texts(vars(view)))
+    return bool(view.offered_by) or not is_withheld(session, act, view.campaign_id, texts)
 
 
 def search_exhibits(

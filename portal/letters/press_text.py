@@ -19,7 +19,7 @@ from portal.drafting.text.document import MAX_TOTAL
 from portal.letters import service
 from portal.letters.dto import IssueView
 from portal.letters.models import Issue, PressStatement
-from portal.letters.register.public_text import check_public_text
+from portal.campaigns import sharing
 
 _FIELD_PREFIX: Final = "press_"
 STATEMENT_CHANGED: Final = msg(
@@ -59,20 +59,17 @@ def find_press_text(session: Session, issue_id: str) -> PressText | None:
 
 
 def drop_withheld_lines(session: Session, issue_id: str, press: PressText) -> PressText:
-    """Blank each line with a name or title that the public page does not show now."""
-    issue, texts = session.get_one(Issue, issue_id), dict(press.texts)
+    """Blank each line that staff hid, or that mentions something withheld since they saved it."""
+    campaign_id, texts = session.get_one(Issue, issue_id).campaign_id, dict(press.texts)
     for language, text in press.texts.items():
-        if check_public_text(session, issue, text):
-            rest = "\n".join(
-                line if line and not check_public_text(session, issue, line) else ""
-                for line in text.splitlines()
-            )
-            texts[language] = "" if check_public_text(session, issue, rest) else rest  # It spans lines.
+        lines = (line if sharing.is_publishable(session, campaign_id, line) else "" for line in text.split("\n"))
+        rest = "\n".join(lines)
+        texts[language] = rest if sharing.is_publishable(session, campaign_id, rest) else ""  # It spans lines.
     return replace(press, texts=texts)
 
 
 def save_press_text(session: Session, act: Actor, *, issue_id: str, press: PressText) -> None:
-    """Save the statement. Raise `ValidationError` if it is too long or would publish a withheld name.
+    """Save the statement. Raise `ValidationError` if it is too long; see also `sharing.require_kept`.
 
     Raise `Conflict` if it would overwrite a change made since ``press.version``.
     """
@@ -86,8 +83,9 @@ def save_press_text(session: Session, act: Actor, *, issue_id: str, press: Press
         if len(text) > MAX_TOTAL:
             message = msg("The press statement must be %(most)s characters or fewer.", most=MAX_TOTAL)
             raise ValidationError([FieldError(_FIELD_PREFIX + language, message)])
-        if press.is_public and (problem := check_public_text(session, issue, text)):
-            raise ValidationError([FieldError(_FIELD_PREFIX + language, problem)])
+    if press.is_public:
+        fields = {_FIELD_PREFIX + language: text for language, text in texts.items()}
+        sharing.require_kept(session, act, issue.campaign_id, fields, scope=sharing.PUBLIC)
     session.merge(PressStatement(issue_id=issue_id, texts=texts, is_public=press.is_public))
     log.append(session, act, "letters:press:saved", issue_id, {"public": press.is_public})
 

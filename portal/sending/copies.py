@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.drafting import service as drafting
-from portal.letters.register.public_text import find_withheld
+from portal.campaigns.sharing import find_secret_term
 from portal.members.member_merge import map_merged_ids
 from portal.sending import drafts, terms
 from portal.sending.matching import inspect_signers
@@ -56,7 +56,7 @@ def find_withheld_term(session: Session, letter_id: str) -> str | None:
     """Return a name or title in the letter's text that its case withholds. Show it only to staff."""
     revision = drafting.load_latest_revision(session, letter_id)
     campaign_id = drafting.load_letter(session, letter_id).campaign_id
-    return find_withheld(session, campaign_id, revision and revision.document.as_json(), is_new=True)
+    return find_secret_term(session, campaign_id, revision and revision.document.as_json())
 
 
 def _list_signers(

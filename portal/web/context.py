@@ -176,6 +176,8 @@ def current_actor() -> Actor:
         authority=user.authority if user else "",
         factors=user.factors if user else (),
         grant=user.grant if user else None,
+        kept_passages=g.get("kept_passages", frozenset()),
+        is_interactive="kept_passages" in g,
     )
 
 

@@ -30,6 +30,7 @@ _INTERNAL_FIELDS: Final = frozenset(
         SEAT_FIELD,
         "next",
         "kept",
+        "keep_passages",
         "do",
         "version",
         "key",

@@ -21,6 +21,7 @@ from portal import db
 from portal.core.errors import (
     DatabaseBusyError,
     DatabaseUnreachableError,
+    PassageError,
     PortalError,
     RateLimitExceeded,
     ValidationError,
@@ -157,6 +158,7 @@ def _render_error(
         if problems:
             body["problems"] = [
                 {"where": str(problem.where), "what": problem.sentence.render(current_language())}
+                | ({"passage": problem.passage, "keep": problem.digest} if isinstance(problem, PassageError) else {})
                 for problem in problems
             ]
         response = jsonify(body)

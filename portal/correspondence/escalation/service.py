@@ -22,30 +22,31 @@ from portal.drafting import follow_ups
 from portal.drafting.composition.brief import brief_from_json
 from portal.drafting.service import LetterView, load_letter
 from portal.drafting.text.document import Block, Document
-from portal.drafting.text.inline import to_plain_text
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.register.case_names import list_removed_names
-from portal.letters.register.public_text import check_public_text, find_withheld
-from portal.letters.register.queries import get_issue_row
+from portal.campaigns import sharing
 from portal.members import service as members
+
+OMISSION = msg("(A passage is omitted because it mentions a name or work that is not public.)")
 
 
 def build_escalation_draft(
-    session: Session, act: Actor, *, issue_id: str, purpose: str, today: date, zone: str = ""
+    session: Session, act: Actor, *, issue_id: str, purpose: str, today: date, zone: str = "", keep: bool = False
 ) -> Document:
     """Build a draft for staff. *purpose* is ``regulator``, ``statement``, ``terms`` or ``supplement``.
 
     Raise `NotFound` for any other purpose. Raise `Conflict` if the letter is not in force or, for ``terms``,
     the negotiation is not cleared. Dates are in *zone*, by default the one that the association chose.
+    A paragraph that may mention a secret is omitted until staff *keep* it, which needs a write transaction.
     """
     require_permission(act, Permission.record_read)
     issue, case = _load_case(session, act, issue_id, today, zone)
     match purpose:
         case EscalationStep.regulator:
-            return _omit_withheld(session, issue, documents.build_regulator_letter(case))
+            return _omit_withheld(session, act, issue, documents.build_regulator_letter(case), keep=keep)
         case EscalationStep.statement:
-            return _omit_withheld(session, issue, documents.build_public_statement(case))
+            return _omit_withheld(session, act, issue, documents.build_public_statement(case), keep=keep)
         case EscalationStep.terms:
             campaigns.require_collects_works(session, issue.campaign_id)  # A licence covers listed works.
             clearance = mandates.get_negotiation_clearance(session, act, campaign_id=issue.campaign_id)
@@ -109,20 +110,19 @@ def _load_letter(session: Session, act: Actor, issue_id: str) -> documents.Escal
     return documents.EscalationCase(page.projection, page.sequel, (), brief=brief)
 
 
-def _omit_withheld(session: Session, issue: IssueView, document: Document) -> Document:
-    """Replace each paragraph with a withheld name or work. A demand may cite a name removed since.
-
-    What *issue* shows publicly stays, even if another letter of the case does not show it.
-    """
-    row = get_issue_row(session, issue.id)
-    notice = msg("(A passage is omitted because it mentions a name or work that is not public.)")
+def _omit_withheld(session: Session, act: Actor, issue: IssueView, document: Document, *, keep: bool) -> Document:
+    """Replace each paragraph that cannot be published. A demand may cite a name removed since."""
+    if keep:
+        require_permission(act, Permission.letter_publish)
+        parts = (section for sections in document.sections.values() for section in sections)
+        texts = [block.text for section in parts for block in section.blocks]
+        sharing.require_kept(session, act, issue.campaign_id, {"": texts}, scope=sharing.PUBLIC)
+        sharing.unhide(session, issue.campaign_id, texts)
+        return document
 
     def check(block: Block, language: str) -> Block:
-        text = to_plain_text(block.text)
-        is_withheld = find_withheld(session, issue.campaign_id, text, is_new=True) and check_public_text(
-            session, row, text
-        )
-        return replace(block, text=notice.render(language)) if is_withheld else block
+        is_shown = sharing.is_publishable(session, issue.campaign_id, block.text)
+        return block if is_shown else replace(block, text=OMISSION.render(language))
 
     sections = {
         language: tuple(

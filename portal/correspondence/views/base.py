@@ -8,6 +8,12 @@ from zoneinfo import ZoneInfo
 from flask import Blueprint, Response
 from werkzeug.datastructures import FileStorage
 
+from flask import redirect, url_for
+from flask.typing import ResponseReturnValue
+from portal import db
+from portal.campaigns.sharing import is_hidden
+from portal.correspondence.dto import DeliveryView, ResponseView
+from portal.letters.register.queries import get_issue_row
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.correspondence.models import DeliveryState, InquiryState
@@ -62,6 +68,14 @@ def store_upload(upload: FileStorage | None) -> Attachment | None:
     return Attachment(
         get_upload_name(upload) or "file", current_installation().files.put(upload.stream.read())
     )
+
+
+def ask_if_hidden(entry: DeliveryView | ResponseView, otherwise: ResponseReturnValue) -> ResponseReturnValue:
+    """Redirect to the question if an entry that was just saved is hidden from members."""
+    campaign_id = db.fetch(lambda session: get_issue_row(session, entry.issue_id).campaign_id)
+    if db.fetch(is_hidden, campaign_id, entry.id):
+        return redirect(url_for(".texts", campaign_id=campaign_id, entry=entry.id), 303)
+    return otherwise
 
 
 def send_attachment(attachment: Attachment | None) -> Response:

@@ -20,18 +20,15 @@ from portal.correspondence.views.base import (
     store_upload,
 )
 from portal.correspondence.visibility import get_member_access
-from portal.letters.register.public_text import find_withheld
+from dataclasses import replace
+from typing import Any
+from portal.correspondence import text_review
+from portal.correspondence.views.base import ask_if_hidden
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.hooks import get_hooks
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
-
-
-@bp.app_template_global()
-def find_withheld_term(campaign_id: str, value: object) -> str | None:
-    """Return the name or title that hides *value* from members. It is None for anyone but staff."""
-    return db.fetch(find_withheld, campaign_id, value) if current_actor().is_staff else None
 
 
 @bp.app_template_global("describe_file_sharing")
@@ -84,31 +81,59 @@ def sight(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/responses/new", Permission.response_record, methods=("GET", "POST"))
 def respond(issue_id: str) -> ResponseReturnValue:
-    """Record a response and how it addresses each demand."""
+    """Record a response and how it addresses each demand. ``?replaces=`` edits an earlier one."""
     issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=issue_id)
     demands = db.read(service.list_issue_demands, current_actor(), issue_id=issue_id)
-    form = forms.build_response_form(demands)
+    old_id = request.args.get("replaces")
+    old = db.read(service.get_response, current_actor(), response_id=old_id) if old_id else None
+    form = forms.build_response_form(demands, **(_to_form_data(old) if old else {}))
+    old_file = replace(old.file, name=form.file_name.data or old.file.name) if old and old.file else None
     if form.validate_on_submit():
-        with form.catch_errors(ValidationError, inline=False):
-            db.run(
-                service.record_response,
-                current_actor(),
+        with form.catch_errors(ValidationError, Conflict, inline=False):
+            saved = db.run(
+                entries.record_response,
+ current_actor(),
+ replaces=old_id,
                 issue_id=issue_id,
                 received_at=form_time_to_utc(form.received_at.data),
                 from_text=form.from_text.data or "",
                 summary=form.summary.data or "",
                 assessed=form.get_assessments(),
-                file=store_upload(form.file.data),
+                file=store_upload(form.file.data) or old_file,
             )
-            return flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)
+            return ask_if_hidden(saved, flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id))
     page = render_template(
         "correspondence/respond.html",
         form=form,
         issue=issue,
         demands=demands,
+        old_file=old_file,
         problems=form.problems,
     )
     return page, form.status_code
+
+
+def _to_form_data(old: service.ResponseView) -> dict[str, Any]:
+    return {
+        "received_at": old.received_at.astimezone(get_user_timezone()),
+        "from_text": old.from_text,
+        "summary": old.summary,
+        "file_name": old.file and old.file.name,
+        **{f"demand_{number}": outcome for number, outcome in old.assessed.items()},
+    }
+
+
+@route(bp, "/campaigns/<campaign_id>/texts", Permission.response_record, methods=("GET", "POST"))
+def texts(campaign_id: str) -> ResponseReturnValue:
+    """List the texts that are hidden or may mention a secret, or only ``?entry=``. Share or hide one."""
+    if request.method == "POST":
+        is_shared, digest = request.form.get("do") == "share", request.form.get("item", "")
+        db.run(text_review.set_text_shared, current_actor(), campaign_id=campaign_id, digest=digest, is_shared=is_shared)
+        message = msg("The text is now shared.") if is_shared else msg("The text is now hidden.")
+        return flash_and_redirect(message, ".texts", campaign_id=campaign_id)
+    items = db.read(text_review.list_texts_to_check, current_actor(), campaign_id=campaign_id)
+    shown = [item for item in items if request.args.get("entry") in {None, item.text.key}]
+    return render_template("correspondence/texts.html", campaign_id=campaign_id, items=shown)
 
 
 @route(bp, "/responses/<response_id>/file", Permission.correspondence_read)

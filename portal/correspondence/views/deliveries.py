@@ -6,6 +6,7 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 from wtforms.validators import Optional
 
+from portal.correspondence.views.base import ask_if_hidden
 from portal import db
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
@@ -141,8 +142,8 @@ def _save_delivery(issue: IssueView, form: forms.DeliveryForm) -> ResponseReturn
         return flash_and_redirect(msg("Delivery prepared."), ".delivery", delivery_id=created.id)
     at, slip = form_time_to_utc(form.at.data), store_upload(form.slip.data)
     sent = service.ManualDelivery(at=at, tracking=form.tracking.data, slip=slip, **details)
-    db.run(service.record_delivery, act, issue_id=issue.id, sent=sent)
-    return flash_and_redirect(msg("Dispatch recorded."), "signoffs.show", round_id=issue.round_id)
+    saved = db.run(service.record_delivery, act, issue_id=issue.id, sent=sent)
+    return ask_if_hidden(saved, flash_and_redirect(msg("Dispatch recorded."), "signoffs.show", round_id=issue.round_id))
 
 
 @route(bp, "/deliveries/<delivery_id>", Permission.delivery_record)
@@ -183,7 +184,7 @@ def dispatch(delivery_id: str) -> ResponseReturnValue:
     form = forms.DispatchForm()
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):
-            db.run(
+            saved = db.run(
                 service.dispatch_delivery,
                 current_actor(),
                 delivery_id=delivery_id,
@@ -191,7 +192,7 @@ def dispatch(delivery_id: str) -> ResponseReturnValue:
                 tracking=form.tracking.data,
                 slip=store_upload(form.slip.data),
             )
-            return flash_and_redirect(msg("Dispatch recorded."), ".delivery", delivery_id=delivery_id)
+            return ask_if_hidden(saved, flash_and_redirect(msg("Dispatch recorded."), ".delivery", delivery_id=delivery_id))
     return _render_delivery_page(delivery_id, dispatch_form=form, problems=form.problems)
 
 
@@ -201,14 +202,14 @@ def confirm(delivery_id: str) -> ResponseReturnValue:
     form = forms.ConfirmDeliveryForm()
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):
-            db.run(
+            saved = db.run(
                 service.confirm_delivery,
                 current_actor(),
                 delivery_id=delivery_id,
                 at=form_time_to_utc(form.at.data),
                 proof=store_upload(form.proof.data),
             )
-            return flash_and_redirect(msg("Delivery recorded."), ".delivery", delivery_id=delivery_id)
+            return ask_if_hidden(saved, flash_and_redirect(msg("Delivery recorded."), ".delivery", delivery_id=delivery_id))
     return _render_delivery_page(delivery_id, confirm_form=form, problems=form.problems)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
+from portal.campaigns.sharing import list_strings
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict
@@ -68,9 +69,21 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
         data = writer.write_docx(document, writer.DocxMetadata(0, 0, act.at))
         return make_download_response(data, f"{issue.reference}.{purpose}.docx", writer.MIMETYPE)
     withheld = db.fetch(find_later_withholding, issue_id) if issue.published_at else None
+    texts = list_strings(document.as_json())
     return render_template(
-        "correspondence/prepared.html", issue=issue, document=document, purpose=purpose, withheld=withheld
+        "correspondence/prepared.html", issue=issue, document=document, purpose=purpose, withheld=withheld,
+        has_omissions=any(escalation.OMISSION.render(language) in texts for language in document.languages),
     )
+
+
+@route(bp, "/issues/<issue_id>/prepared/<purpose>", Permission.letter_publish, methods=("POST",))
+def keep_omitted(issue_id: str, purpose: str) -> ResponseReturnValue:
+    """Ask about the passages that a prepared draft omits, and restore them if staff keep them."""
+    db.run(
+        escalation.build_escalation_draft, current_actor(), issue_id=issue_id, purpose=purpose,
+        today=get_association_date(), zone=get_hooks().get_default_time_zone(), keep=True,
+    )
+    return redirect(url_for(".prepared", issue_id=issue_id, purpose=purpose), 303)
 
 
 @route(bp, "/issues/<issue_id>/follow-up", Permission.letter_create, methods=("GET", "POST"))

@@ -19,7 +19,7 @@ from portal.correspondence.views.base import (
     send_attachment,
     store_upload,
 )
-from portal.letters.register.public_text import find_withheld
+from portal.campaigns.sharing import find_secret_term
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -81,7 +81,7 @@ def _render_inquiry_page(inquiry_id: str, form: forms.InquiryAnswerForm) -> Resp
         member=db.fetch(members.roll_members, [view.member_id])[0],
         can_handle=current_actor().may(Permission.inquiry_handle),
         naming=db.fetch(find_naming, view.campaign_id, view.member_id),
-        withheld=current_actor().is_staff and db.fetch(find_withheld, view.campaign_id, view.text),
+        withheld=current_actor().is_staff and db.fetch(find_secret_term, view.campaign_id, view.text),
     )
     return page, form.status_code
 

@@ -264,7 +264,7 @@ def moderate_contribution(
     new_state = SharingState.shared if let else SharingState.kept
     row.sharing = transition(SHARING_TRANSITIONS, row.sharing, new_state, msg("The comment or proposal"))
     row.sharing_reason = "" if let else clean_comment_text(reason, "reason")
-    require_shareable(session, letter.campaign_id, "reason", row.sharing_reason, row.member_id)
+    require_shareable(session, letter.campaign_id, "reason", row.sharing_reason, row.member_id, act=act)
     payload = {"reason": digest_bytes(row.sharing_reason.encode()) if row.sharing_reason else None}
     kind = "comment" if isinstance(row, Comment) else "proposal"
     log.append(session, act, f"drafting:{kind}:{new_state.value}", row.id, payload)

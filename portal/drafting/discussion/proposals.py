@@ -367,7 +367,7 @@ def _notify_decision(
     session: Session, act: Actor, row: Proposal, letter: LetterView, *, count: int = 1
 ) -> None:
     reader_id = row.member_id if row.audience is Audience.staff else None
-    require_shareable(session, letter.campaign_id, "reason", row.answer, reader_id)
+    require_shareable(session, letter.campaign_id, "reason", row.answer, reader_id, act=act)
     context = {"outcome": row.state.value, "reason": row.answer, "count": count}
     notify_author(
         session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context

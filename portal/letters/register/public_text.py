@@ -1,5 +1,6 @@
-"""Search the text that staff share with members or the public. The caller checks access.
+"""Release 0.4's search of shared text, frozen for its programs and for the texts that it hid.
 
+New code uses `portal.campaigns.sharing`. The caller checks access.
 Every company of a case, and every title in a works list or a member's evidence, is withheld unless the
 sealed public editions show it.
 Companies that declined or never answered count too, so a hidden text does not tell that a company signed.
@@ -64,6 +65,12 @@ def iter_withheld(
         )
         if not is_allowed:
             yield mention.term
+
+
+def list_mentioned_ids(session: Session, campaign_id: str, text: str) -> set[str]:
+    """Return the companies because of which a stored *text* was hidden from all others."""
+    matcher, owners = _load_index(session, campaign_id, case_names.list_sealed_ids(session, campaign_id))
+    return {member_id for mention in matcher.find(text) for member_id in owners[fold(mention.term)]}
 
 
 def check_public_text(session: Session, row: Issue, text: str) -> LazyMessage | None:

@@ -45,7 +45,7 @@ def answer_reservation(
     reservation, signoff = _lock_reservation(session, reservation_id, round_id)
     view = _require_unsettled(session, act, signoff.round_id)
     validate_reason(answer, field="answer")
-    require_shareable(session, view.campaign_id, "answer", answer, signoff.member_id)
+    require_shareable(session, view.campaign_id, "answer", answer, signoff.member_id, act=act)
     reservation.state = transition(
         RESERVATION_TRANSITIONS, reservation.state, ReservationState.answered, msg("The reservation")
     )

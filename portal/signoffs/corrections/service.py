@@ -157,7 +157,7 @@ def _store_proposal(
             msg("Another correction is awaiting confirmation. Confirm or withdraw that correction first.")
         )
     validate_reason(reason)
-    require_shareable(session, view.campaign_id, "reason", reason)
+    require_shareable(session, view.campaign_id, "reason", reason, act=act)
     old = drafting.load_revision(session, view.revision_id)
     if document.digest == old.digest:
         raise Conflict(msg("You have not changed the text."))

@@ -347,7 +347,7 @@ def _build_requests(
     default_language, rows = members.get_association(session).language, []
     reader_id = invitees[0].member_id if len(invitees) == 1 else None
     if act.is_staff:
-        require_shareable(session, mailing.stage.campaign_id, "message", mailing.message, reader_id)
+        require_shareable(session, mailing.stage.campaign_id, "message", mailing.message, reader_id, act=act)
     for invitee in invitees:
         person = _validate(session, invitee, mailing.message)
         candidates = (person and person.language, invitee.language, default_language)

@@ -117,7 +117,7 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
         raise ValidationError(
             [FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))]
         )
-    require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason)
+    require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason, act=act)
     return _mark_cancelled(session, act, row, reason)
 
 

@@ -56,7 +56,7 @@ def extend_round(
         )
     deadline, reason = deadline.astimezone(UTC), reason.strip()
     _validate_extension(row.deadline, deadline, reason, act.at)
-    require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason)
+    require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason, act=act)
     change = store_extension(session, act, row, deadline, reason, person_id=act.person_id)
     view = build_round_view(session, row)
     emails.notify_members(

@@ -66,7 +66,7 @@ def void_approval(
     reason = " ".join(reason.split())
     if error := (check_text(reason, MAX_REASON) if reason else msg("Enter a reason.")):
         raise ValidationError([FieldError("reason", error)])
-    require_shareable(session, view.campaign_id, "reason", reason, approval.member_id)
+    require_shareable(session, view.campaign_id, "reason", reason, approval.member_id, act=act)
     signoff = NewSignoff(
         round=view,
         line=session.get_one(RollEntry, (round_id, approval.member_id)),

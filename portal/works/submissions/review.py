@@ -119,7 +119,7 @@ def return_submission(
     notes = [
         remark.text for remark in remarks.get_remarks_by_number(session, submission_id, unsent=True).values()
     ]
-    require_shareable(session, campaign_id, "reason", "\n".join([reason, *notes]), member_id)
+    require_shareable(session, campaign_id, "reason", "\n".join([reason, *notes]), member_id, act=act)
     row.reason, row.changed_at = reason.strip(), act.at
     remark_count = remarks.mark_remarks_sent(session, act, row, submission)
     if not row.reason and not remark_count:

@@ -1,0 +1,80 @@
+"""Let staff share or hide the stored texts that may mention a secret."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.digest import digest_of
+from portal.campaigns import service as campaigns
+from portal.campaigns import sharing
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import PassageError, StaleDataError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.correspondence import emails
+from portal.correspondence.case_texts import CaseText, list_case_texts
+from portal.members.service import load_member
+
+
+@dataclass(frozen=True)
+class _Item:
+    text: CaseText
+    problems: list[PassageError]
+    is_hidden: bool
+
+
+def list_texts_to_check(session: Session, act: Actor, *, campaign_id: str) -> list[_Item]:
+    """Return the texts that are hidden, or have a passage that staff have not kept."""
+    require_permission(act, Permission.response_record)
+    campaigns.get_campaign(session, act, campaign_id)
+    items = []
+    for text in list_case_texts(session, campaign_id):
+        is_hidden = sharing.is_hidden(session, campaign_id, text.key)
+        problems = sharing.check_texts(
+            session, campaign_id, {"": text.content}, text.reader_id, None if is_hidden else _get_scope(text)
+        )
+        if problems or is_hidden:
+            items.append(_Item(text, problems, is_hidden or text.is_public))
+    return items
+
+
+def _get_scope(text: CaseText) -> str:
+    return sharing.PUBLIC if text.is_public else text.content
+
+
+def set_text_shared(session: Session, act: Actor, *, campaign_id: str, digest: str, is_shared: bool) -> None:
+    """Share or hide the text with this `CaseText.digest`. To share it, the actor must keep its passages."""
+    require_permission(act, Permission.response_record)
+    campaigns.lock_campaign(session, campaign_id)
+    text = next((text for text in list_case_texts(session, campaign_id) if text.digest == digest), None)
+    if text is None:
+        raise StaleDataError(msg("Reload the page."))
+    if is_shared:
+        sharing.require_kept(session, act, campaign_id, {"": text.content}, text.reader_id, _get_scope(text))
+        sharing.unhide(session, campaign_id, text.key)
+    else:
+        sharing.hide(session, campaign_id, text.key)
+    if is_shared and text.edit_issue_id:
+        emails.announce_replies(session, act, campaign_id, text.key)
+    kind = "campaigns:text:shared" if is_shared else "campaigns:text:hidden"
+    log.append(session, act, kind, campaign_id, {"text": digest})
+
+
+def report_mentions(act: Actor, payload: Mapping[str, Any]) -> None:
+    """Email staff if a shared text mentions what a company has just withheld. Runs as a job."""
+    campaign_id, member_id = payload["campaign_id"], payload["member_id"]
+    names = dict(db.fetch(load_member, member_id).names)
+    digests = [
+        problem.digest
+        for item in db.read(list_texts_to_check, act, campaign_id=campaign_id)
+        for problem in item.problems
+        if names in problem.owners and (item.text.is_public or not item.is_hidden)
+    ]
+    if digests:
+        db.run(emails.notify_mentions, act, campaign_id, names, about=digest_of(sorted(digests)))

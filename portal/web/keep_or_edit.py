@@ -1,0 +1,39 @@
+"""Ask staff to edit or keep a passage that may be a secret, on one page for every form.
+
+The use case has been rolled back. The page holds the whole form, and posts it again to the same URL.
+It cannot hold a file, so a use case with an upload saves first, with `campaigns.sharing.hide_if_secret`.
+"""
+
+from __future__ import annotations
+
+from flask import Flask, g, render_template, request
+from flask.typing import ResponseReturnValue
+
+from portal.core.errors import UnconfirmedPassagesError
+from portal.web.context import SAFE_METHODS, current_actor
+from portal.web.form_recovery import capture_form, get_return_path
+from portal.web.forms import find_form_field
+from portal.web.responses import wants_json
+
+
+def init(app: Flask) -> None:
+    """Register the request hooks. Call it after the access checks are registered."""
+    app.before_request(_read_answer)
+    app.register_error_handler(UnconfirmedPassagesError, _render_question)
+
+
+def _read_answer() -> None:
+    if request.method not in SAFE_METHODS and not wants_json() and current_actor().is_staff:
+        g.kept_passages = frozenset(" ".join(request.form.getlist("keep_passages")).split())
+
+
+def _render_question(error: UnconfirmedPassagesError) -> ResponseReturnValue:
+    fields = {str(problem.where) for problem in error.problems} & request.form.keys()
+    page = render_template(
+        "keep_or_edit.html",
+        problems=error.problems,
+        saved_form=capture_form(),
+        editable={name: find_form_field(name) for name in fields},
+        back=get_return_path(),
+    )
+    return page, 422
