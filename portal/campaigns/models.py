@@ -115,3 +115,13 @@ class StageMove(Base):
 
 
 append_only(StageMove.__table__)
+
+
+class HiddenText(Base):
+    """A text that staff typed and that members cannot read. See `portal.campaigns.sharing`."""
+
+    __tablename__ = "hidden_text"
+
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    key_hash: Mapped[str] = mapped_column(sa.String(64), primary_key=True, comment="SHA-256 of the text or its entry's ID")
+    reader_id: Mapped[str | None] = mapped_column(Id, comment="the one member that still sees it")

@@ -12,6 +12,8 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.core.ids import new_id
+from portal.jobs.queue import enqueue_job
 from portal import db
 from portal.audit import log
 from portal.campaigns.models import HiddenText
@@ -27,6 +29,7 @@ PUBLIC: Final = "\0public"
 """The scope of a passage that staff kept for everyone outside the association."""
 EVERY_TEXT: Final = "\0all"
 """The key that hides all of a case's texts, until `correspondence.text_upgrade` has checked them."""
+MENTIONS_JOB: Final = "campaigns.report_mentions"
 _KEPT: Final = "campaigns:passage:kept"
 
 
@@ -114,7 +117,7 @@ def is_publishable(session: Session, campaign_id: str, value: Any) -> bool:
     return not (is_hidden(session, campaign_id, value) or check_texts(session, campaign_id, {"": value}, None, PUBLIC))
 
 
-def hide_if_secret(session: Session, campaign_id: str, key: str, text: str, *, is_exhibit: bool = False) -> bool:
+def hide_if_secret(session: Session, campaign_id: str, key: str, text: str) -> bool:
     """Hide *key*, and return True, if *text* has a passage that staff have not kept."""
     found = find_secrets(session, campaign_id, text)
     owners = [one.term.owner_ids for one in found if not _was_kept(session, campaign_id, text, one)]
@@ -149,6 +152,12 @@ def is_hidden(session: Session, campaign_id: str, keys: Any, reader_id: str | No
 def is_withheld(session: Session, act: Actor, campaign_id: str, value: Any) -> bool:
     """Return True if the stored text or JSON *value* must be hidden from the actor."""
     return not act.is_staff and is_hidden(session, campaign_id, value, act.member_id)
+
+
+def enqueue_mention_report(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
+    """Have staff emailed if shared texts mention a company that has just withheld its name."""
+    payload = {"campaign_id": campaign_id, "member_id": member_id}
+    enqueue_job(session, MENTIONS_JOB, f"{MENTIONS_JOB}:{new_id()}", payload, act.at)
 
 
 def list_unchecked_cases(session: Session) -> list[str]:

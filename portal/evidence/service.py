@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import is_hidden_from
-from portal.campaigns.sharing import hide_if_secret, is_withheld, list_strings, unhide
+from portal.campaigns.sharing import hide, hide_if_secret, is_withheld, list_strings, unhide
 from portal.campaigns.signing_rounds import has_issued_letter
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
@@ -226,22 +226,23 @@ def _hide_new_secrets(session: Session, row: Exhibit, texts: Mapping[str, Any]) 
     """Until a letter is issued, an exhibit belongs to the draft, which all signers share."""
     if not _to_view(row).offered_by and has_issued_letter(session, row.campaign_id):
         for key, text in map_exhibit_texts(texts).items():
-            hide_if_secret(session, row.campaign_id, key, text, is_exhibit=True)
+            hide_if_secret(session, row.campaign_id, key, text)
 
 
 def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, public: Any) -> None:
-    """Hide from members each description with a secret, unless the new *public* edition's exhibits have it.
+    """Hide staff's descriptions that have a secret, unless the *public* edition's exhibits show them.
 
-    *frozen* are the exhibits as the letter's record has them.
+    Also hide what it omits of the record's *frozen* exhibits. That covers the companies that did not sign,
+    so members cannot tell them from the unnamed signers.
     """
     shown, exhibits = set(list_strings(public)), load_exhibits(session, campaign_id)
     offered = {view.number for view in exhibits if view.offered_by}
-    by_staff = (exhibit for exhibit in (*frozen, *map(vars, exhibits)) if exhibit["number"] not in offered)
-    for key, text in {item for exhibit in by_staff for item in map_exhibit_texts(exhibit).items()}:
-        if key in shown:
-            unhide(session, campaign_id, key)
-        else:
-            hide_if_secret(session, campaign_id, key, text, is_exhibit=True)
+    unhide(session, campaign_id, public)
+    for exhibit in (one for one in (*frozen, *map(vars, exhibits)) if one["number"] not in offered):
+        omitted = {key: text for key, text in map_exhibit_texts(exhibit).items() if key not in shown}
+        hidden = [key for key, text in omitted.items() if hide_if_secret(session, campaign_id, key, text)]
+        if omitted and not hidden and exhibit in frozen and not exhibit.get("addressee_only"):
+            hide(session, campaign_id, next(iter(omitted)))
 
 
 def remove_exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView:

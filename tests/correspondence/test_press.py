@@ -103,7 +103,7 @@ def test_embargo_saves_the_statement_unless_it_has_a_withheld_name(app_and_lette
     year = datetime.now(UTC).year + 1
     until = f"{year}-06-01T09:00"
     _form, refused = submit(app, issued, "/publication", until=until, press_en="We thank Company 1.")
-    for expected in ("Press statement (English): ", "cannot be named publicly", "We thank Company 1.", until):
+    for expected in ("Keep and continue", "We thank Company 1.", until):
         assert expected in refused.text
     assert db.fetch(letters.get_embargo_end, issued.letter.id) is None
     submit(app, issued, "/publication", until=until, press_en="We thank Company 0.")

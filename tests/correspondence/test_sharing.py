@@ -1,4 +1,4 @@
-"""What staff share passes the withheld-name search, and every download names its edition.
+"""Staff edit or keep a text that may mention a secret, and every download names its edition.
 
 Companies 0 and 2 signed publicly, Company 1 is named only to the recipient, and the others did not answer.
 """
@@ -9,6 +9,17 @@ from functools import partial
 import lxml.html
 import pytest
 
+import io
+from dataclasses import replace
+from portal.audit.models import LogEntry
+import sqlalchemy as sa
+from portal.correspondence import text_review
+from portal.campaigns.sharing import MENTIONS_JOB
+from portal.core.actor import system_actor
+from portal.jobs.models import Job
+from tests.letters.register.test_readers import list_mail
+from tests.signoffs.scenario import CONSENTS
+from portal.letters.press_text import PressText, drop_withheld_lines, save_press_text
 from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, ValidationError
@@ -22,7 +33,6 @@ from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
 from portal.drafting.working_copy import get_working_copy
 from portal.evidence import service as evidence
-from portal.hooks import install_withheld_search
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.bundles.tasks import _collect_member_files
@@ -60,7 +70,70 @@ def read_reply(issued, member, reply):
     return view.summary, view.file
 
 
-def test_reply_is_hidden_alike_for_confidential_silent_and_removed_names(issued):
+def list_texts(issued):
+    return db.read(text_review.list_texts_to_check, issued.scenario.staff, campaign_id=issued.scenario.campaign_id)
+
+
+def hide_texts(issued):
+    staff, campaign_id = issued.scenario.staff, issued.scenario.campaign_id
+    for item in list_texts(issued):
+        db.run(text_review.set_text_shared, staff, campaign_id=campaign_id, digest=item.text.digest, is_shared=False)
+
+
+def press(client, page, label, **changes):
+    """Submit the form of the button with this label."""
+    (button,) = lxml.html.fromstring(page.text).xpath("//button[.=$label]", label=label)
+    form = next(button.iterancestors("form"))
+    pressed = {button.get("name"): button.get("value")} if button.get("name") else {}
+    data = dict(form.form_values()) | pressed | changes
+    return client.post(form.action or page.request.full_path, data=data, follow_redirects=True)
+
+
+def test_keep_is_logged_and_covers_only_the_passages_shown(app_and_letter):
+    app, issued = app_and_letter
+    staff, text = client_of(app, issued.scenario.staff), "Company 1, Inc. agrees."
+    inquiry = db.run(service.raise_inquiry, issued.member(0), campaign_id=issued.scenario.campaign_id, text="News?")
+    question = press(staff, staff.get(f"/inquiries/{inquiry.id}"), "Record answer", answer=text)
+    assert "that Company 1, Inc. has withheld" in question.text
+    assert press(staff, question, "Continue with edits").status_code == 422
+    assert press(staff, question, "Keep and continue", answer="Company 1, Inc. signed.").status_code == 422
+    press(staff, question, "Keep and continue")
+    assert db.read(service.get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer == text
+    kept = sa.select(sa.func.count()).where(LogEntry.kind == "campaigns:passage:kept")
+    assert db.fetch(lambda session: session.scalar(kept)) == 1
+    assert list_texts(issued) == []
+
+
+def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
+    app, issued = app_and_letter
+    staff, member = client_of(app, issued.scenario.staff), client_of(app, issued.member(0))
+    chronology = f"/campaigns/{issued.scenario.campaign_id}/correspondence"
+    question = press(
+        staff, staff.get(f"/issues/{issued.letter.id}/responses/new"), "Record response",
+        received_at=f"{AT + timedelta(days=1):%Y-%m-%dT%H:%M}", from_text="Counsel", summary="They know Company 1, Inc.",
+        file=(io.BytesIO(b"reply"), "reply.pdf"),
+        **{f"demand_{demand.number}": "refused" for demand in issued.run(service.list_issue_demands)},
+    )
+    (edit,) = lxml.html.fromstring(question.text).xpath("//a[.='Edit']/@href")
+    question = press(staff, staff.get(edit), "Record response", summary="They praise Company 1, Inc.")
+    (item,) = list_texts(issued)
+    assert staff.get(f"/responses/{item.text.key}/file").data == b"reply"
+    assert press(staff, question, "Keep and share", keep_passages="").status_code == 422
+    assert "Company 1" not in member.get(chronology).text
+    press(staff, question, "Keep and share")
+    assert [part in member.get(chronology).text for part in ("They know", "They praise")] == [False, True]
+
+
+def test_program_can_keep_a_passage_of_the_press_statement(issued):
+    statement = PressText({"en": "News\nWe thank Company 1, Inc. for this.\nMore."})
+    with pytest.raises(ValidationError, check=names_company) as caught:
+        issued.run(save_press_text, press=statement)
+    staff = replace(issued.scenario.staff, kept_passages=frozenset({caught.value.problems[0].digest}))
+    issued.run(save_press_text, staff, press=statement)
+    assert db.fetch(drop_withheld_lines, issued.letter.id, statement) == statement
+
+
+def test_reply_is_hidden_only_for_a_secret_and_a_later_removal_is_reported(issued):
     confidential, public, silent = (record_reply(issued, f"About Company {n}, Inc.") for n in (1, 2, 3))
     assert read_reply(issued, 0, public) == (public.summary, None)
     scenario = issued.scenario
@@ -68,9 +141,18 @@ def test_reply_is_hidden_alike_for_confidential_silent_and_removed_names(issued)
         service.set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=MemberAccess.files
     )
     assert read_reply(issued, 0, public) == (public.summary, FILE)
-    assert read_reply(issued, 0, confidential) == read_reply(issued, 0, silent) == ("", None)
+    assert read_reply(issued, 0, confidential) == ("", None)
+    assert read_reply(issued, 0, silent) == (silent.summary, FILE)
     assert read_reply(issued, 1, confidential) == (confidential.summary, FILE)
     issued.run(supplements.withdraw_name, issued.member(2))
+    assert read_reply(issued, 0, public) == (public.summary, FILE)
+    jobs = sa.select(Job.payload).filter_by(kind=MENTIONS_JOB)
+    payloads = db.fetch(lambda session: session.scalars(jobs).all())
+    assert {payload["member_id"] for payload in payloads} == set(scenario.member_ids[1:3])
+    for payload in payloads:
+        text_review.report_mentions(system_actor(AT), payload)
+    assert {mail["company"]["en"] for _to, mail in list_mail("correspondence/mentions")} == {"Company 2, Inc."}
+    hide_texts(issued)
     assert read_reply(issued, 0, public) == ("", None)
 
 
@@ -124,21 +206,21 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     refused = submit(staff, f"/inquiries/{inquiry.id}/answer", on=f"/inquiries/{inquiry.id}", answer=text)
     assert refused.status_code == 422
     assert text in refused.text
-    assert "cannot be named to other companies" in refused.text
+    assert "Keep and continue" in refused.text
 
     status = staff.get(f"/rounds/{issued.round.id}").text
     assert status.index("Download public edition") < status.index("Download recipient edition")
     assert "Send it only to the recipient" in status
 
 
-def test_stored_answer_and_withdrawal_reason_lose_a_name_that_is_removed_later(issued):
+def test_removed_name_leaves_a_public_withdrawal_reason_but_not_an_answer(issued):
     scenario, text = issued.scenario, "Company 2, Inc. has settled."
     inquiry = db.run(service.raise_inquiry, issued.member(0), campaign_id=scenario.campaign_id, text="News?")
     db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer=text)
     issued.run(letters.publish_issue)
     issued.run(letters.withdraw_issue, reason=text)
     issued.run(supplements.withdraw_name, issued.member(2))
-    assert db.read(service.get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer is None
+    assert db.read(service.get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer == text
     assert db.fetch(letters.get_public_letter, issued.letter.reference).issue.end_reason is None
 
 
@@ -170,10 +252,10 @@ def test_earlier_message_with_a_removed_name_does_not_prevent_changing_the_signe
         assert (request.name, request.message) == ("Ann Lee", "")
 
 
-def test_reasons_that_members_are_emailed_cannot_name_a_company(database, make_scenario):
-    install_withheld_search()
+def test_reasons_that_members_are_emailed_cannot_name_an_unnamed_signer(database, make_scenario):
     scenario, text = make_scenario(6, officers=1), "Company 1, Inc. asked for this."
     round_id = scenario.open().id
+    scenario.sign(1, consents={**CONSENTS, "naming": "unnamed"})
     signoff_id = scenario.sign(0).signoff.id
     drafts = db.read(get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     texts = {code: draft.text for code, draft in drafts.items()}
@@ -197,6 +279,8 @@ def test_reasons_that_members_are_emailed_cannot_name_a_company(database, make_s
     )
     with pytest.raises(ValidationError, check=names_company):
         comment(scenario.staff)
+    private = comment(scenario.signatories[scenario.member_ids[1]], audience=Audience.staff)
+    assert comment(scenario.staff, answers=private.id).text == text
     # Rejecting a member's own text would tell it who else was asked.
     assert comment(scenario.signatories[scenario.member_ids[0]], audience=Audience.staff).text == text
     with pytest.raises(ValidationError, check=names_company):
@@ -208,6 +292,7 @@ def test_rejected_reason_stays_in_its_form(tmp_path, database, make_scenario):
     with small_app(tmp_path, database) as app:
         scenario, text = make_scenario(6, officers=1, at=datetime.now(UTC)), "Company 1, Inc. disagrees."
         view = scenario.open(deadline=scenario.staff.at + timedelta(days=3))
+        scenario.sign(1, consents={**CONSENTS, "naming": "unnamed"})
         rules = {"campaign_id": scenario.campaign_id, "shared": SharingMode.moderated, "named": False}
         db.run(policy.set_discussion_rules, scenario.staff, **rules)
         author = scenario.signatories[scenario.member_ids[0]]
@@ -230,14 +315,14 @@ def test_rejected_reason_stays_in_its_form(tmp_path, database, make_scenario):
             (f"/rounds/{view.id}/cancel", "reason"),
         ):
             page = staff.post(path, data={field: text, "audience": "participants"}).text
-            assert "cannot be named to other companies" in page
+            assert "Keep and continue" in page
             form = lxml.html.fromstring(page).xpath("//form[@action=$path]", path=path)[0]
             assert form.fields[field] == text
             assert staff.post(path, data={**dict(form.form_values()), field: "No."}).status_code == 303
 
 
 @pytest.mark.integration
-def test_removed_name_hides_a_revision_note_and_a_bundled_exhibit(tmp_path, database, make_scenario):
+def test_staff_can_hide_a_revision_note_and_a_bundled_exhibit_with_a_removed_name(tmp_path, database, make_scenario):
     with small_app(tmp_path, database) as app:
         scenario, house, text = (
             make_scenario(6, officers=1),
@@ -266,4 +351,5 @@ def test_removed_name_hides_a_revision_note_and_a_bundled_exhibit(tmp_path, data
 
         assert find_shared() == (True, True)
         issued.run(supplements.withdraw_name, issued.member(2))
+        hide_texts(issued)
         assert find_shared() == (False, False)

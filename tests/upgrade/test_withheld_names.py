@@ -23,8 +23,11 @@ def test_each_reader_sees_the_same_texts_after_upgrade(upgraded_app, baseline, r
     signer.submit_form(email_code=read_email(manifest["signers"]["aoba"]["email"], CODE_PATTERN))
     assert find_texts(signer, chronology) == {"shared"}
     assert "Chidori" not in signer.text
-    assert find_texts(sign_in(upgraded_app, baseline, "staff"), chronology) >= {"shared", "hidden", "note"}
+    staff = sign_in(upgraded_app, baseline, "staff")
+    assert find_texts(staff, chronology) >= {"shared", "hidden", "note"}
     assert find_texts(Browser(upgraded_app), f"/letters/{manifest['reference']}/press") == {"press"}
+    staff.open_page(f"/campaigns/{manifest['campaign']}/texts").press_button("Keep and share")
+    assert find_texts(signer, chronology) == {"shared", "hidden"}
 
 
 @pytest.mark.integration

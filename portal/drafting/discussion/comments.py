@@ -163,9 +163,8 @@ def add_comment(
         revision = service.load_revision(session, parent.revision_id)
         language, place, quote = parent.language, (parent.section_id, parent.block_id), parent.quote
     _check_quote(quote, get_passage(revision.document, language, place).source)
-    reader_id = parent.member_id if parent and audience is Audience.staff else None
-    if act.is_staff and (reader_id or audience is not Audience.staff):
-        require_shareable(session, letter.campaign_id, "text", text, reader_id)
+    if act.is_staff and audience is not Audience.staff:
+        require_shareable(session, letter.campaign_id, "text", text, _find_only_reader(session, parent), act=act)
     row = Comment(
         id=new_id(),
         answers=answers,
@@ -191,6 +190,13 @@ def add_comment(
                 session, act, parent, template="drafting/answered", about=row.id, letter=letter, context={}
             )
     return _to_comment_view(act, row, load_authors(session, act, [row], settings)[row.id], hold_reasons)
+
+
+def _find_only_reader(session: Session, comment: Comment | None) -> str | None:
+    """Return the member that alone can read replies to *comment*, because it wrote privately to staff."""
+    while comment and comment.audience is not Audience.staff:
+        comment = session.get(Comment, comment.answers) if comment.answers else None
+    return comment.member_id if comment else None
 
 
 def reply_to_comment(

@@ -18,7 +18,6 @@ from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
-from portal.hooks import install_withheld_search
 from portal.notifications import delivery, mailer
 from portal.works import service as works
 from portal.works.fields.columns import WorkField
@@ -422,9 +421,8 @@ def test_diff_of_2000_changed_works_takes_linear_comparisons(monkeypatch):
     assert changes.write_changes_csv(diff_works(before, after[:1]), "en").count(b"\r\n") == 2_002
 
 
-def test_returned_list_cannot_cite_another_companys_work(scenario):
-    install_withheld_search()
-    scenario.submit_works(scenario.other, WorkRow("The Lantern Keeper of Orrow Bay"))
+def test_returned_list_cannot_cite_another_companys_withheld_work(scenario):
+    scenario.submit_works(scenario.other, WorkRow("The Lantern Keeper of Orrow Bay", consent=ListingConsent.withheld))
     submission = scenario.submit_works(scenario.one, WorkRow("Salt"))
     text = "Compare “The Lantern Keeper of Orrow Bay”."
     with pytest.raises(ValidationError):
