@@ -17,8 +17,6 @@ from werkzeug.middleware.proxy_fix import ProxyFix
 from whitenoise import WhiteNoise
 
 import portal.privacy.views  # noqa: F401 - adds its routes to the dashboard's blueprint
-from portal.correspondence.text_upgrade import record_hidden_texts
-from portal.web import keep_or_edit
 from portal import cli, config, db, hooks
 from portal.api import routes as rest_api
 from portal.api import views as api
@@ -34,6 +32,7 @@ from portal.core.i18n.messages import msg
 from portal.core.paths import PACKAGE_DIR, STATIC_DIR, TEMPLATES_DIR
 from portal.core.permissions import Permission
 from portal.correspondence import views as correspondence
+from portal.correspondence.text_upgrade import record_hidden_texts
 from portal.dashboard import views as dashboard
 from portal.db.urls import UnsupportedDatabaseError
 from portal.drafting import views as drafting
@@ -56,7 +55,7 @@ from portal.sending import views as sending
 from portal.signoffs import views as signoffs
 from portal.signoffs.views import link_auth, resume
 from portal.tasks import views as tasks
-from portal.web import access, layout, responses
+from portal.web import access, keep_or_edit, layout, responses
 from portal.web.cookies import SessionCookie
 from portal.web.csrf import FormProtection
 from portal.web.form_parser import LimitedFormRequest

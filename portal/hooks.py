@@ -14,7 +14,6 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns.member_emails import configure_link_holders
-from portal.campaigns.sharing import configure_withheld_search
 from portal.config import Settings
 from portal.core.actor import (
     Actor,
@@ -39,7 +38,6 @@ from portal.letters.installation import Installation
 from portal.letters.issuance.download_links import build_download_context
 from portal.letters.preflight import service as preflight
 from portal.letters.preflight.mandates import configure_mandate_query
-from portal.letters.register.public_text import find_withheld
 from portal.letters.register.readers import configure_delivery_check
 from portal.members import service as members
 from portal.members.invitations.answers import SsoRegistryAdapter
@@ -328,8 +326,7 @@ def install_link_holders() -> None:
 
 
 def install_withheld_search() -> None:
-    """Let the lower layers find withheld names in shared text, and delivered letters."""
-    configure_withheld_search(find_withheld)
+    """Let the lower layers find delivered letters."""
     configure_delivery_check(is_delivered)
 
 

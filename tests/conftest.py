@@ -19,7 +19,6 @@ from xdist.scheduler import LoadFileScheduling
 
 from portal import db
 from portal.campaigns.member_emails import configure_link_holders
-from portal.campaigns.sharing import configure_withheld_search
 from portal.config import ROOT
 from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
@@ -148,7 +147,6 @@ def reset_application_hooks() -> Iterator[None]:
     configure_preflight(None)
     configure_mandate_query(None)
     configure_link_holders(None)
-    configure_withheld_search(None)
     configure_delivery_check(None)
     configure_request_revocation(None)
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from flask import Response
 
-from portal.letters.register.public_text import find_withheld
 from portal import db
-from portal.web.context import current_actor
+from portal.letters.register.public_text import find_withheld
 from portal.web.components.tables import TableQuery
+from portal.web.context import current_actor
 from portal.web.responses import make_download_response
 
 

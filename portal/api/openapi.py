@@ -43,8 +43,12 @@ class Fault(ResponseModel):
 
     where: str
     what: str
-    passage: Annotated[str | None, Field(description="Text that may mention a withheld name or title.")] = None
-    keep: Annotated[str | None, Field(description="To share the passage, send this in the Keep-Passages header.")] = None
+    passage: Annotated[str | None, Field(description="Text that may mention a withheld name or title.")] = (
+        None
+    )
+    keep: Annotated[
+        str | None, Field(description="To share the passage, send this in the Keep-Passages header.")
+    ] = None
 
 
 class Problem(ResponseModel):

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial, wraps
 from typing import Any, ClassVar
 
@@ -15,7 +16,6 @@ from flask import Blueprint, Response, jsonify, request
 from flask.blueprints import BlueprintSetupState
 from sqlalchemy.orm import Session
 
-from dataclasses import replace
 from portal import db
 from portal.api import openapi
 from portal.api.auth.tokens import ApiCaller, authenticate_token

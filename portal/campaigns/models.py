@@ -123,5 +123,7 @@ class HiddenText(Base):
     __tablename__ = "hidden_text"
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
-    key_hash: Mapped[str] = mapped_column(sa.String(64), primary_key=True, comment="SHA-256 of the text or its entry's ID")
+    key_hash: Mapped[str] = mapped_column(
+        sa.String(64), primary_key=True, comment="SHA-256 of the text or its entry's ID"
+    )
     reader_id: Mapped[str | None] = mapped_column(Id, comment="the one member that still sees it")

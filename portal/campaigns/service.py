@@ -10,7 +10,6 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns.sharing import require_shareable
 from portal import db
 from portal.audit import log
 from portal.campaigns.letter_options import (
@@ -49,6 +48,7 @@ from portal.campaigns.recipients import (
     list_recipient_errors,
     normalize_addressee,
 )
+from portal.campaigns.sharing import require_shareable
 from portal.campaigns.signing_rounds import has_live_round
 from portal.campaigns.works_setting import NO_WORKS_MESSAGE, check_setting_can_change, require_collects_works
 from portal.core import normalization

@@ -12,8 +12,6 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.ids import new_id
-from portal.jobs.queue import enqueue_job
 from portal import db
 from portal.audit import log
 from portal.campaigns.models import HiddenText
@@ -22,6 +20,8 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of, hash_token
 from portal.core.errors import PassageError, UnconfirmedPassagesError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.core.ids import new_id
+from portal.jobs.queue import enqueue_job
 from portal.lib.mentions import Mention
 from portal.members.service import roll_members
 
@@ -53,7 +53,9 @@ def check_texts(
         )
         for field, text in fields.items()
         if text
-        for mention in find_secrets(session, campaign_id, text, reader_id=reader_id, is_public=scope == PUBLIC)
+        for mention in find_secrets(
+            session, campaign_id, text, reader_id=reader_id, is_public=scope == PUBLIC
+        )
         if not (scope and _was_kept(session, campaign_id, scope, mention))
     ]
 
@@ -81,7 +83,13 @@ def require_kept(
 
 
 def require_shareable(
-    session: Session, campaign_id: str, field: str, text: str, reader_id: str | None = None, *, act: Actor | None = None
+    session: Session,
+    campaign_id: str,
+    field: str,
+    text: str,
+    reader_id: str | None = None,
+    *,
+    act: Actor | None = None,
 ) -> None:
     """Apply `require_kept` to a new *text* for the member *reader_id*, or for all members."""
     require_kept(session, act, campaign_id, {field: text}, reader_id)
@@ -100,7 +108,9 @@ def _name_decision(campaign_id: str, scope: str, digest: str) -> str:
 
 def find_secret_term(session: Session, campaign_id: str, value: Any) -> str | None:
     """Return the first secret in a text or JSON *value* that will leave the case. Show it only to staff."""
-    return next((found.term.text for found in find_secrets(session, campaign_id, value, is_public=True)), None)
+    return next(
+        (found.term.text for found in find_secrets(session, campaign_id, value, is_public=True)), None
+    )
 
 
 def drop_unshareable(session: Session, campaign_id: str, text: str, reader_id: str) -> str:
@@ -114,7 +124,9 @@ def is_publishable(session: Session, campaign_id: str, value: Any) -> bool:
 
     It is searched on reading, so that a name leaves the public pages as soon as its company removes it.
     """
-    return not (is_hidden(session, campaign_id, value) or check_texts(session, campaign_id, {"": value}, None, PUBLIC))
+    return not (
+        is_hidden(session, campaign_id, value) or check_texts(session, campaign_id, {"": value}, None, PUBLIC)
+    )
 
 
 def hide_if_secret(session: Session, campaign_id: str, key: str, text: str) -> bool:
@@ -127,7 +139,7 @@ def hide_if_secret(session: Session, campaign_id: str, key: str, text: str) -> b
 
 
 def hide(session: Session, campaign_id: str, key: str, owner_ids: Collection[str] = ()) -> None:
-    """Hide *key* from members. If all of its secrets have the same single owner, that company still sees it."""
+    """Hide *key* from members. If one company owns all of its secrets, that company still sees it."""
     row = session.get(HiddenText, (campaign_id, hash_token(key)))
     readers = {*owner_ids, *([row.reader_id] if row else ())} if owner_ids else set()
     reader_id = readers.pop() if len(readers) == 1 else None
@@ -138,7 +150,9 @@ def hide(session: Session, campaign_id: str, key: str, owner_ids: Collection[str
 def unhide(session: Session, campaign_id: str, keys: Any) -> None:
     """Stop hiding a key, or the keys in a JSON value."""
     if hashes := [*map(hash_token, list_strings(keys))]:
-        session.execute(sa.delete(HiddenText).filter_by(campaign_id=campaign_id).where(HiddenText.key_hash.in_(hashes)))
+        session.execute(
+            sa.delete(HiddenText).filter_by(campaign_id=campaign_id).where(HiddenText.key_hash.in_(hashes))
+        )
 
 
 def is_hidden(session: Session, campaign_id: str, keys: Any, reader_id: str | None = None) -> bool:

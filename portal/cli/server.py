@@ -126,8 +126,8 @@ def up(workers: int, port: int | None = None, host: str | None = None) -> None:
     An empty installation prints a one-time setup link, or with RENSHO_DEMO=yes is filled with demo data.
     Stop with Ctrl-C.
     """
-    from portal.correspondence.text_upgrade import record_hidden_texts
     from portal import db
+    from portal.correspondence.text_upgrade import record_hidden_texts
 
     settings = get_settings()
     if host and settings.is_local_without_proxy:

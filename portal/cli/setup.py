@@ -23,8 +23,8 @@ def init_(admin: str | None, name: str) -> None:
 
     An empty installation gets a one-time setup link. With --admin, that person is invited instead.
     """
-    from portal.correspondence.text_upgrade import record_hidden_texts
     from portal import db
+    from portal.correspondence.text_upgrade import record_hidden_texts
     from portal.members import service as members
 
     print_storage_locations()

@@ -24,7 +24,6 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.case_queries import list_frames
 
 
-
 @dataclass(frozen=True)
 class CaseText:
     """A stored text. ``key`` hides it in `campaigns.sharing`: it is an entry's ID, or else the text itself.

@@ -46,7 +46,9 @@ def notify_mandate_changed(
     notify_case_staff(session, act, "correspondence/mandate", campaign_id, about=str(number), **context)
 
 
-def notify_mentions(session: Session, act: Actor, campaign_id: str, names: dict[str, str], about: str) -> None:
+def notify_mentions(
+    session: Session, act: Actor, campaign_id: str, names: dict[str, str], about: str
+) -> None:
     context = {"company": names, "case_id": campaign_id}
     notify_case_staff(session, act, "correspondence/mentions", campaign_id, about=about, **context)
 

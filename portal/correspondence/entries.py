@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from datetime import datetime
+from typing import Any
 
 from sqlalchemy.orm import Session
 
-from typing import Any
-from portal.correspondence.dto import ResponseView
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
@@ -17,7 +16,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.correspondence import case_demands, chronology, service, validators
-from portal.correspondence.dto import Attachment
+from portal.correspondence.dto import Attachment, ResponseView
 from portal.correspondence.models import CaseNote, DemandLink, VoidedEntry
 
 

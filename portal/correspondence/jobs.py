@@ -6,10 +6,10 @@ from datetime import timedelta
 from functools import partial
 
 from portal import db
+from portal.campaigns.sharing import MENTIONS_JOB
 from portal.config import Settings
 from portal.core.actor import Actor
 from portal.correspondence import announcements, email_outcomes, emails, text_review
-from portal.campaigns.sharing import MENTIONS_JOB
 from portal.correspondence.escalation import case_file
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.letters.installation import Installation

@@ -33,7 +33,7 @@ from portal.core.permissions import Permission
 from portal.correspondence import validators
 from portal.correspondence.dto import DeliveryView, build_delivery_view
 from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
-from portal.correspondence.service import get_correspondence_issue, log_delivery
+from portal.correspondence.service import get_correspondence_issue, hide_secret_entry, log_delivery
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
@@ -299,7 +299,7 @@ def _queue_copy(
     ]
     session.add_all(rows)
     for row in rows:
-        service.hide_secret_entry(session, row, None if row.is_copy else address)
+        hide_secret_entry(session, row, None if row.is_copy else address)
     return rows
 
 

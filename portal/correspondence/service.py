@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns import sharing
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -67,7 +68,6 @@ from portal.drafting.service import load_letter, may_read_letter
 from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
-from portal.campaigns import sharing
 from portal.letters.register.queries import get_issue_row
 
 __all__ = [

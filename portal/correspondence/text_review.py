@@ -10,10 +10,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.digest import digest_of
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
 from portal.core.actor import Actor, require_permission
+from portal.core.digest import digest_of
 from portal.core.errors import PassageError, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
@@ -77,4 +77,4 @@ def report_mentions(act: Actor, payload: Mapping[str, Any]) -> None:
         if names in problem.owners and (item.text.is_public or not item.is_hidden)
     ]
     if digests:
-        db.run(emails.notify_mentions, act, campaign_id, names, about=digest_of(sorted(digests)))
+        db.run(emails.notify_mentions, act, campaign_id, names, about=digest_of(sorted(digests))[-16:])

@@ -13,9 +13,14 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, OperationalError
 from sqlalchemy.orm import Session
 
-from portal.core.errors import UnconfirmedPassagesError
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, DatabaseBusyError, DatabaseUnreachableError, PortalError
+from portal.core.errors import (
+    Conflict,
+    DatabaseBusyError,
+    DatabaseUnreachableError,
+    PortalError,
+    UnconfirmedPassagesError,
+)
 from portal.core.i18n.messages import msg
 from portal.db.engines import Database, get_database
 from portal.db.sessions import ACTION_TIME_KEY, ReadOnlySession

@@ -11,10 +11,10 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns.sharing import require_shareable
 from portal import db
 from portal.audit import log
 from portal.campaigns.declines import list_excluded_members
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg

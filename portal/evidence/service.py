@@ -217,7 +217,7 @@ def edit_exhibit(
 
 def map_exhibit_texts(exhibit: Mapping[str, Any]) -> dict[str, str]:
     """Map each typed text to the form in which it is searched. The work is quoted, since it is a title."""
-    fields = ("title", "note", "url", "prompt", "product", "file_name", "work")
+    fields = ("title", "note", "url", "prompt", "product", "product_version", "file_name", "work")
     texts = list_strings([exhibit.get(name) for name in fields])
     return {text: f"“{text}”" if text == exhibit.get("work") else text for text in texts}
 

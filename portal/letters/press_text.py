@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns import sharing
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
@@ -19,7 +20,6 @@ from portal.drafting.text.document import MAX_TOTAL
 from portal.letters import service
 from portal.letters.dto import IssueView
 from portal.letters.models import Issue, PressStatement
-from portal.campaigns import sharing
 
 _FIELD_PREFIX: Final = "press_"
 STATEMENT_CHANGED: Final = msg(
@@ -62,9 +62,13 @@ def drop_withheld_lines(session: Session, issue_id: str, press: PressText) -> Pr
     """Blank each line that staff hid, or that mentions something withheld since they saved it."""
     campaign_id, texts = session.get_one(Issue, issue_id).campaign_id, dict(press.texts)
     for language, text in press.texts.items():
-        lines = (line if sharing.is_publishable(session, campaign_id, line) else "" for line in text.split("\n"))
+        lines = (
+            line if sharing.is_publishable(session, campaign_id, line) else "" for line in text.split("\n")
+        )
         rest = "\n".join(lines)
-        texts[language] = rest if sharing.is_publishable(session, campaign_id, rest) else ""  # It spans lines.
+        texts[language] = (
+            rest if sharing.is_publishable(session, campaign_id, rest) else ""
+        )  # It spans lines.
     return replace(press, texts=texts)
 
 

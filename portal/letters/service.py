@@ -14,8 +14,9 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log, recovery
 from portal.campaigns import service as campaigns
+from portal.campaigns import sharing
 from portal.core.actor import Actor, require_permission, step_up_binding
-from portal.core.errors import Conflict, NotFound
+from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
@@ -41,7 +42,6 @@ from portal.letters.models import (
 from portal.letters.preflight.publication import list_narrowed_entries, require_publication_confirmed
 from portal.letters.register import case_names, emails, queries
 from portal.letters.register.addenda import LetterAddenda
-from portal.letters.register.public_text import check_public_text
 from portal.letters.register.queries import get_latest_copies
 from portal.letters.register.readers import is_withheld_from
 from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
@@ -153,8 +153,11 @@ def withdraw_issue(
         raise Conflict(
             msg("Enter a reason for the withdrawal. Anyone who verifies the letter will see this reason.")
         )
-    if (row := session.get(Issue, issue_id)) and (error := check_public_text(session, row, reason)):
-        raise Conflict(error)
+    if row := session.get(Issue, issue_id):
+        try:
+            sharing.require_kept(session, act, row.campaign_id, {"reason": reason}, scope=sharing.PUBLIC)
+        except ValidationError as error:
+            raise Conflict(error.problems[0].sentence) from error
     if successor and successor not in list_successors(session, act, issue_id=issue_id):
         raise Conflict(
             msg("The replacement must be a later letter from this campaign and must still be in effect.")

@@ -17,6 +17,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns import sharing
 from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
@@ -32,7 +33,6 @@ from portal.letters.models import IN_FORCE_STATES, Issue, IssueState, Notice, No
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
-from portal.letters.register.public_text import check_public_text
 from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs import service as signoffs
@@ -293,7 +293,7 @@ def add_notice(session: Session, act: Actor, *, issue_id: str, kind: str, text: 
     view = service.build_issue_view(session, row)
     service.require_in_force(view)
     texts = {language: " ".join(value.split()) for language, value in text.items() if value.strip()}
-    _validate_notice_text(session, row, texts)
+    _validate_notice_text(session, act, row, texts)
     if kind == NoticeKind.withdrawal:
         if not (withdrawn := list_unrecorded_withdrawals(session, view)):
             raise Conflict(
@@ -311,12 +311,12 @@ def add_notice(session: Session, act: Actor, *, issue_id: str, kind: str, text: 
         _append_notice(session, act, row, NoticeKind.correction, texts, ())
 
 
-def _validate_notice_text(session: Session, row: Issue, texts: Mapping[str, str]) -> None:
-    """Validate a notice's text. It is public, so it may name only what the public page shows."""
-    for language, text in texts.items():
-        error = document.check_text(text, MAX_TEXT) or check_public_text(session, row, text)
-        if error is not None:
-            raise ValidationError([FieldError(f"text_{language}", error)])
+def _validate_notice_text(session: Session, act: Actor, row: Issue, texts: Mapping[str, str]) -> None:
+    fields = {f"text_{language}": text for language, text in texts.items()}
+    for name, text in fields.items():
+        if error := document.check_text(text, MAX_TEXT):
+            raise ValidationError([FieldError(name, error)])
+    sharing.require_kept(session, act, row.campaign_id, fields, scope=sharing.PUBLIC)
 
 
 def is_named_publicly(session: Session, act: Actor, *, issue_id: str) -> bool:
@@ -361,6 +361,7 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
         raise Conflict(msg("Your company is not named on this letter’s public page."))
     for member_id in named_ids:
         _append_notice(session, act, row, NoticeKind.unnaming, {}, [member_id])
+        sharing.enqueue_mention_report(session, act, row.campaign_id, member_id)
     if row.state is IssueState.sealed:
         embargo.hold_publication(session, act, row, named_ids[0])
 

@@ -9,9 +9,9 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import find_secret_term
 from portal.core.actor import Actor
 from portal.drafting import service as drafting
-from portal.campaigns.sharing import find_secret_term
 from portal.members.member_merge import map_merged_ids
 from portal.sending import drafts, terms
 from portal.sending.matching import inspect_signers

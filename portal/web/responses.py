@@ -158,7 +158,11 @@ def _render_error(
         if problems:
             body["problems"] = [
                 {"where": str(problem.where), "what": problem.sentence.render(current_language())}
-                | ({"passage": problem.passage, "keep": problem.digest} if isinstance(problem, PassageError) else {})
+                | (
+                    {"passage": problem.passage, "keep": problem.digest}
+                    if isinstance(problem, PassageError)
+                    else {}
+                )
                 for problem in problems
             ]
         response = jsonify(body)

@@ -3,27 +3,22 @@
 Companies 0 and 2 signed publicly, Company 1 is named only to the recipient, and the others did not answer.
 """
 
+import io
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
 import lxml.html
 import pytest
-
-import io
-from dataclasses import replace
-from portal.audit.models import LogEntry
 import sqlalchemy as sa
-from portal.correspondence import text_review
+
+from portal import db
+from portal.audit.models import LogEntry
 from portal.campaigns.sharing import MENTIONS_JOB
 from portal.core.actor import system_actor
-from portal.jobs.models import Job
-from tests.letters.register.test_readers import list_mail
-from tests.signoffs.scenario import CONSENTS
-from portal.letters.press_text import PressText, drop_withheld_lines, save_press_text
-from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, ValidationError
-from portal.correspondence import service
+from portal.correspondence import service, text_review
 from portal.correspondence.service import Assessment, Attachment, MemberAccess
 from portal.drafting.discussion import policy, proposals
 from portal.drafting.discussion.comments import add_comment
@@ -33,9 +28,11 @@ from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
 from portal.drafting.working_copy import get_working_copy
 from portal.evidence import service as evidence
+from portal.jobs.models import Job
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.bundles.tasks import _collect_member_files
+from portal.letters.press_text import PressText, drop_withheld_lines, save_press_text
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.service import propose_correction
 from portal.signoffs.requests import service as requests
@@ -43,8 +40,9 @@ from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
 from tests.application.small_app import client_of, small_app, submit
 from tests.correspondence.issued_letter import IssuedLetterFixture
+from tests.letters.register.test_readers import list_mail
 from tests.signoffs.requests.helpers import configure
-from tests.signoffs.scenario import AT, DEADLINE
+from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 
 FILE = Attachment("reply.pdf", digest_bytes(b"reply"))
 
@@ -71,13 +69,21 @@ def read_reply(issued, member, reply):
 
 
 def list_texts(issued):
-    return db.read(text_review.list_texts_to_check, issued.scenario.staff, campaign_id=issued.scenario.campaign_id)
+    return db.read(
+        text_review.list_texts_to_check, issued.scenario.staff, campaign_id=issued.scenario.campaign_id
+    )
 
 
 def hide_texts(issued):
     staff, campaign_id = issued.scenario.staff, issued.scenario.campaign_id
     for item in list_texts(issued):
-        db.run(text_review.set_text_shared, staff, campaign_id=campaign_id, digest=item.text.digest, is_shared=False)
+        db.run(
+            text_review.set_text_shared,
+            staff,
+            campaign_id=campaign_id,
+            digest=item.text.digest,
+            is_shared=False,
+        )
 
 
 def press(client, page, label, **changes):
@@ -92,7 +98,9 @@ def press(client, page, label, **changes):
 def test_keep_is_logged_and_covers_only_the_passages_shown(app_and_letter):
     app, issued = app_and_letter
     staff, text = client_of(app, issued.scenario.staff), "Company 1, Inc. agrees."
-    inquiry = db.run(service.raise_inquiry, issued.member(0), campaign_id=issued.scenario.campaign_id, text="News?")
+    inquiry = db.run(
+        service.raise_inquiry, issued.member(0), campaign_id=issued.scenario.campaign_id, text="News?"
+    )
     question = press(staff, staff.get(f"/inquiries/{inquiry.id}"), "Record answer", answer=text)
     assert "that Company 1, Inc. has withheld" in question.text
     assert press(staff, question, "Continue with edits").status_code == 422
@@ -109,8 +117,12 @@ def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
     staff, member = client_of(app, issued.scenario.staff), client_of(app, issued.member(0))
     chronology = f"/campaigns/{issued.scenario.campaign_id}/correspondence"
     question = press(
-        staff, staff.get(f"/issues/{issued.letter.id}/responses/new"), "Record response",
-        received_at=f"{AT + timedelta(days=1):%Y-%m-%dT%H:%M}", from_text="Counsel", summary="They know Company 1, Inc.",
+        staff,
+        staff.get(f"/issues/{issued.letter.id}/responses/new"),
+        "Record response",
+        received_at=f"{AT + timedelta(days=1):%Y-%m-%dT%H:%M}",
+        from_text="Counsel",
+        summary="They know Company 1, Inc.",
         file=(io.BytesIO(b"reply"), "reply.pdf"),
         **{f"demand_{demand.number}": "refused" for demand in issued.run(service.list_issue_demands)},
     )
@@ -151,7 +163,9 @@ def test_reply_is_hidden_only_for_a_secret_and_a_later_removal_is_reported(issue
     assert {payload["member_id"] for payload in payloads} == set(scenario.member_ids[1:3])
     for payload in payloads:
         text_review.report_mentions(system_actor(AT), payload)
-    assert {mail["company"]["en"] for _to, mail in list_mail("correspondence/mentions")} == {"Company 2, Inc."}
+    assert {mail["company"]["en"] for _to, mail in list_mail("correspondence/mentions")} == {
+        "Company 2, Inc."
+    }
     hide_texts(issued)
     assert read_reply(issued, 0, public) == ("", None)
 
@@ -322,7 +336,9 @@ def test_rejected_reason_stays_in_its_form(tmp_path, database, make_scenario):
 
 
 @pytest.mark.integration
-def test_staff_can_hide_a_revision_note_and_a_bundled_exhibit_with_a_removed_name(tmp_path, database, make_scenario):
+def test_staff_can_hide_a_revision_note_and_a_bundled_exhibit_with_a_removed_name(
+    tmp_path, database, make_scenario
+):
     with small_app(tmp_path, database) as app:
         scenario, house, text = (
             make_scenario(6, officers=1),

@@ -8,6 +8,7 @@ from datetime import date
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns import sharing
 from portal.config.settings import Settings
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
@@ -25,14 +26,20 @@ from portal.drafting.text.document import Block, Document
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.register.case_names import list_removed_names
-from portal.campaigns import sharing
 from portal.members import service as members
 
 OMISSION = msg("(A passage is omitted because it mentions a name or work that is not public.)")
 
 
 def build_escalation_draft(
-    session: Session, act: Actor, *, issue_id: str, purpose: str, today: date, zone: str = "", keep: bool = False
+    session: Session,
+    act: Actor,
+    *,
+    issue_id: str,
+    purpose: str,
+    today: date,
+    zone: str = "",
+    keep: bool = False,
 ) -> Document:
     """Build a draft for staff. *purpose* is ``regulator``, ``statement``, ``terms`` or ``supplement``.
 
@@ -110,7 +117,9 @@ def _load_letter(session: Session, act: Actor, issue_id: str) -> documents.Escal
     return documents.EscalationCase(page.projection, page.sequel, (), brief=brief)
 
 
-def _omit_withheld(session: Session, act: Actor, issue: IssueView, document: Document, *, keep: bool) -> Document:
+def _omit_withheld(
+    session: Session, act: Actor, issue: IssueView, document: Document, *, keep: bool
+) -> Document:
     """Replace each paragraph that cannot be published. A demand may cite a name removed since."""
     if keep:
         require_permission(act, Permission.letter_publish)

@@ -5,19 +5,18 @@ from __future__ import annotations
 from datetime import UTC, date, datetime
 from zoneinfo import ZoneInfo
 
-from flask import Blueprint, Response
+from flask import Blueprint, Response, redirect, url_for
+from flask.typing import ResponseReturnValue
 from werkzeug.datastructures import FileStorage
 
-from flask import redirect, url_for
-from flask.typing import ResponseReturnValue
 from portal import db
 from portal.campaigns.sharing import is_hidden
-from portal.correspondence.dto import DeliveryView, ResponseView
-from portal.letters.register.queries import get_issue_row
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
+from portal.correspondence.dto import DeliveryView, ResponseView
 from portal.correspondence.models import DeliveryState, InquiryState
 from portal.correspondence.service import Attachment
+from portal.letters.register.queries import get_issue_row
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from typing import Any
+
 from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
@@ -9,21 +12,18 @@ from portal import db
 from portal.core.errors import Conflict, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.correspondence import case_demands, chronology, entries, forms, service
+from portal.correspondence import case_demands, chronology, entries, forms, service, text_review
 from portal.correspondence.models import MemberAccess
 from portal.correspondence.views.base import (
     STATE_LABELS,
     STATE_TONES,
+    ask_if_hidden,
     bp,
     form_time_to_utc,
     send_attachment,
     store_upload,
 )
 from portal.correspondence.visibility import get_member_access
-from dataclasses import replace
-from typing import Any
-from portal.correspondence import text_review
-from portal.correspondence.views.base import ask_if_hidden
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.hooks import get_hooks
@@ -92,8 +92,8 @@ def respond(issue_id: str) -> ResponseReturnValue:
         with form.catch_errors(ValidationError, Conflict, inline=False):
             saved = db.run(
                 entries.record_response,
- current_actor(),
- replaces=old_id,
+                current_actor(),
+                replaces=old_id,
                 issue_id=issue_id,
                 received_at=form_time_to_utc(form.received_at.data),
                 from_text=form.from_text.data or "",
@@ -101,7 +101,9 @@ def respond(issue_id: str) -> ResponseReturnValue:
                 assessed=form.get_assessments(),
                 file=store_upload(form.file.data) or old_file,
             )
-            return ask_if_hidden(saved, flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id))
+            return ask_if_hidden(
+                saved, flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)
+            )
     page = render_template(
         "correspondence/respond.html",
         form=form,
@@ -128,7 +130,13 @@ def texts(campaign_id: str) -> ResponseReturnValue:
     """List the texts that are hidden or may mention a secret, or only ``?entry=``. Share or hide one."""
     if request.method == "POST":
         is_shared, digest = request.form.get("do") == "share", request.form.get("item", "")
-        db.run(text_review.set_text_shared, current_actor(), campaign_id=campaign_id, digest=digest, is_shared=is_shared)
+        db.run(
+            text_review.set_text_shared,
+            current_actor(),
+            campaign_id=campaign_id,
+            digest=digest,
+            is_shared=is_shared,
+        )
         message = msg("The text is now shared.") if is_shared else msg("The text is now hidden.")
         return flash_and_redirect(message, ".texts", campaign_id=campaign_id)
     items = db.read(text_review.list_texts_to_check, current_actor(), campaign_id=campaign_id)

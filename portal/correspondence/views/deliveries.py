@@ -6,7 +6,6 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 from wtforms.validators import Optional
 
-from portal.correspondence.views.base import ask_if_hidden
 from portal import db
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
@@ -16,6 +15,7 @@ from portal.correspondence.models import DeliveryChannel, DeliveryState
 from portal.correspondence.views.base import (
     STATE_LABELS,
     STATE_TONES,
+    ask_if_hidden,
     bp,
     form_time_to_utc,
     get_association_date,
@@ -143,7 +143,9 @@ def _save_delivery(issue: IssueView, form: forms.DeliveryForm) -> ResponseReturn
     at, slip = form_time_to_utc(form.at.data), store_upload(form.slip.data)
     sent = service.ManualDelivery(at=at, tracking=form.tracking.data, slip=slip, **details)
     saved = db.run(service.record_delivery, act, issue_id=issue.id, sent=sent)
-    return ask_if_hidden(saved, flash_and_redirect(msg("Dispatch recorded."), "signoffs.show", round_id=issue.round_id))
+    return ask_if_hidden(
+        saved, flash_and_redirect(msg("Dispatch recorded."), "signoffs.show", round_id=issue.round_id)
+    )
 
 
 @route(bp, "/deliveries/<delivery_id>", Permission.delivery_record)
@@ -192,7 +194,9 @@ def dispatch(delivery_id: str) -> ResponseReturnValue:
                 tracking=form.tracking.data,
                 slip=store_upload(form.slip.data),
             )
-            return ask_if_hidden(saved, flash_and_redirect(msg("Dispatch recorded."), ".delivery", delivery_id=delivery_id))
+            return ask_if_hidden(
+                saved, flash_and_redirect(msg("Dispatch recorded."), ".delivery", delivery_id=delivery_id)
+            )
     return _render_delivery_page(delivery_id, dispatch_form=form, problems=form.problems)
 
 
@@ -209,7 +213,9 @@ def confirm(delivery_id: str) -> ResponseReturnValue:
                 at=form_time_to_utc(form.at.data),
                 proof=store_upload(form.proof.data),
             )
-            return ask_if_hidden(saved, flash_and_redirect(msg("Delivery recorded."), ".delivery", delivery_id=delivery_id))
+            return ask_if_hidden(
+                saved, flash_and_redirect(msg("Delivery recorded."), ".delivery", delivery_id=delivery_id)
+            )
     return _render_delivery_page(delivery_id, confirm_form=form, problems=form.problems)
 
 

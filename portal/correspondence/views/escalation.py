@@ -5,9 +5,9 @@ from __future__ import annotations
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
-from portal.campaigns.sharing import list_strings
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import list_strings
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
@@ -71,7 +71,11 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
     withheld = db.fetch(find_later_withholding, issue_id) if issue.published_at else None
     texts = list_strings(document.as_json())
     return render_template(
-        "correspondence/prepared.html", issue=issue, document=document, purpose=purpose, withheld=withheld,
+        "correspondence/prepared.html",
+        issue=issue,
+        document=document,
+        purpose=purpose,
+        withheld=withheld,
         has_omissions=any(escalation.OMISSION.render(language) in texts for language in document.languages),
     )
 
@@ -80,8 +84,13 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
 def keep_omitted(issue_id: str, purpose: str) -> ResponseReturnValue:
     """Ask about the passages that a prepared draft omits, and restore them if staff keep them."""
     db.run(
-        escalation.build_escalation_draft, current_actor(), issue_id=issue_id, purpose=purpose,
-        today=get_association_date(), zone=get_hooks().get_default_time_zone(), keep=True,
+        escalation.build_escalation_draft,
+        current_actor(),
+        issue_id=issue_id,
+        purpose=purpose,
+        today=get_association_date(),
+        zone=get_hooks().get_default_time_zone(),
+        keep=True,
     )
     return redirect(url_for(".prepared", issue_id=issue_id, purpose=purpose), 303)
 

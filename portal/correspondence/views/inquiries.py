@@ -6,6 +6,7 @@ from flask import render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.campaigns.sharing import find_secret_term
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
@@ -19,7 +20,6 @@ from portal.correspondence.views.base import (
     send_attachment,
     store_upload,
 )
-from portal.campaigns.sharing import find_secret_term
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language

@@ -164,7 +164,9 @@ def add_comment(
         language, place, quote = parent.language, (parent.section_id, parent.block_id), parent.quote
     _check_quote(quote, get_passage(revision.document, language, place).source)
     if act.is_staff and audience is not Audience.staff:
-        require_shareable(session, letter.campaign_id, "text", text, _find_only_reader(session, parent), act=act)
+        require_shareable(
+            session, letter.campaign_id, "text", text, _find_only_reader(session, parent), act=act
+        )
     row = Comment(
         id=new_id(),
         answers=answers,

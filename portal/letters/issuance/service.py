@@ -30,6 +30,7 @@ from portal.core.state_machine import transition
 from portal.core.statements import is_statement
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import Publication
+from portal.evidence.service import hide_omitted_exhibits
 from portal.jobs import queue
 from portal.letters import supplements
 from portal.letters.dto import EditionView, IssueView
@@ -490,6 +491,8 @@ def _register_editions(
             )
         )
     record = issue.record
+    public = [view.projection["exhibits"] for view in sealed if view.edition == "public"]
+    hide_omitted_exhibits(session, issue.campaign_id, record["exhibits"], public)
     payload = {
         "reference": issue.reference,
         "rehearsal": record["rehearsal"],

@@ -8,6 +8,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.sharing import is_publishable
 from portal.letters.models import Issue, Notice, NoticeKind
 from portal.members.aliases import map_aliases
 from portal.signoffs.disclosure.matcher import Matcher
@@ -37,7 +38,7 @@ def has_removed_name(session: Session, campaign_id: str, text: Mapping[str, str]
 
 def get_public_reason(session: Session, issue: Issue) -> str | None:
     """Return why a letter was withdrawn, unless the reason has a name that was removed since."""
-    return None if has_removed_name(session, issue.campaign_id, issue.end_reason) else issue.end_reason
+    return issue.end_reason if is_publishable(session, issue.campaign_id, issue.end_reason) else None
 
 
 @db.cached_query

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased, undefer
 
 from portal import db
+from portal.campaigns.sharing import is_publishable
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.drafting import follow_ups
@@ -26,7 +27,6 @@ from portal.letters.models import (
 )
 from portal.letters.record.schema import VISIBLE_CONSENTS, Consent, EditionKind
 from portal.letters.record.supporters import count_supporters, list_all_named, list_supporters
-from portal.letters.register import case_names
 from portal.letters.register.addenda import (
     LetterAddenda,
     RegisterNotice,
@@ -138,7 +138,7 @@ def _build_addenda(session: Session, row: Issue, edition: str, *, counts_only: b
                 notice.kind.value,
                 notice.at,
                 _HIDDEN_TEXT
-                if edition == "public" and case_names.has_removed_name(session, row.campaign_id, notice.text)
+                if edition == "public" and not is_publishable(session, row.campaign_id, notice.text)
                 else notice.text,
                 len(notice.members),
                 zone,

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import enqueue_mention_report
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
@@ -511,6 +512,9 @@ def store_signoffs(
         # Omit the member and decision. The public sees only a commitment, but staff can read the payload.
         payload = {"round": row["round_id"], "act": row["digest"]}
         log.append(session, act, receipt_document.SIGNOFF_LOG_KIND, row["id"], payload)
+        if (row["consents"] or {}).get("naming", "public") != "public":
+            view = build_round_view(session, get_round_row(session, row["round_id"]))
+            enqueue_mention_report(session, act, view.campaign_id, row["member_id"])
         if not is_confirmed and row["consents"] and not row["act"].get("supporter"):
             company_names.request_name_confirmation(
                 session, act, round_id=row["round_id"], member_id=row["member_id"]

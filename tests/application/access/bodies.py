@@ -344,6 +344,8 @@ BODIES: Mapping[str, BodySource] = {
     "correspondence.fail": lambda _world: {"at": _now(), "note": "Came back."},
     "correspondence.add_note": lambda _world: {"at": _now(), "text": "We met."},
     "correspondence.void_entry": {"reason": "Wrong case."},
+    "correspondence.texts": {"do": "hide", "item": ""},
+    "correspondence.keep_omitted": {},
     "correspondence.link_demand": {"number": "1", "repeats": ""},
     "correspondence.forward": {},
     "correspondence.cancel_embargo": {}, "correspondence.case_file": {}, "correspondence.joining": {},
@@ -535,6 +537,7 @@ BODIES: Mapping[str, BodySource] = {
 
 
 NEVER_ACCEPTED = (
+    "correspondence.texts",  # needs a hidden text; correspondence/test_sharing.py posts it
     "demo.sign_in",  # there are no demo accounts here; see tests/rehearsal/test_demo_sign_in.py
     "identity.company_link",  # nothing listens at the provider's URL
     "identity.new_address",  # the link is invalid

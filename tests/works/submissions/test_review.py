@@ -422,7 +422,9 @@ def test_diff_of_2000_changed_works_takes_linear_comparisons(monkeypatch):
 
 
 def test_returned_list_cannot_cite_another_companys_withheld_work(scenario):
-    scenario.submit_works(scenario.other, WorkRow("The Lantern Keeper of Orrow Bay", consent=ListingConsent.withheld))
+    scenario.submit_works(
+        scenario.other, WorkRow("The Lantern Keeper of Orrow Bay", consent=WorkListing.withheld)
+    )
     submission = scenario.submit_works(scenario.one, WorkRow("Salt"))
     text = "Compare “The Lantern Keeper of Orrow Bay”."
     with pytest.raises(ValidationError):

@@ -11,8 +11,8 @@ from alembic import op
 
 from portal.db import Id
 
-revision = "0091"
-down_revision = "0090"
+revision = "0092"
+down_revision = "0091"
 branch_labels = None
 depends_on = None
 
