@@ -27,7 +27,7 @@ def upgrade() -> None:
         sa.Column("reader_id", Id, comment="the one member that still sees it"),
         sqlite_strict=True,
     )
-    issues = sa.table("issue", sa.column("campaign_id"), sa.column("sealed_at"))
+    issues = sa.table("letter_issue", sa.column("campaign_id"), sa.column("sealed_at"))
     cases = sa.select(issues.c.campaign_id, sa.literal(_EVERY_TEXT)).where(issues.c.sealed_at.is_not(None))
     op.execute(table.insert().from_select(["campaign_id", "key_hash"], cases.distinct()))
 
