@@ -35,7 +35,7 @@ def get_preview(scenario, rule="2/3", terms=TERMS):
 def test_round_preview_shows_rule_and_roll_without_creating_round(scenario):
     preview = get_preview(scenario)
     assert preview.may_open
-    assert {item.code for item in preview.items} >= {"revision", "roll", "flagships"}
+    assert {item.code for item in preview.items} >= {"revision", "roll", "text"}
     assert "2/3" in str(preview.sentence)
     assert len(preview.lines) == 3
     assert [entry.lacks for entry in preview.roll] == [()] * 3
