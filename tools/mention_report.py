@@ -14,6 +14,7 @@ from pathlib import Path
 from statistics import mean
 
 from portal.lib.mentions import Term, TermIndex
+from portal.lib.title_keys import fold
 
 _TRIALS = 20
 _TEXTS_PER_TRIAL = 100
@@ -36,7 +37,7 @@ def main() -> None:
     args = parser.parse_args()
     data = {path: json.loads(path.read_bytes()) for path in (args.names, args.titles, *args.texts)}
     separator, quoted = ("の", "『{}』") if args.japanese else (" ", "“{}”")
-    rng = random.Random(0)  # noqa: S311 - a repeatable sample
+    rng = random.Random(1)  # noqa: S311 - a repeatable sample
     results = defaultdict(list)
 
     def draw(path: Path, count: int) -> list[str]:
@@ -45,7 +46,9 @@ def main() -> None:
     for _ in range(_TRIALS):
         names = [Term(name, False, frozenset({name})) for name in draw(args.names, 300)]
         titles = [Term(title, True, frozenset({title})) for title in draw(args.titles, 10_000)]
-        index = TermIndex([*names[:45], *titles[:1500]], [*names[45:], *titles[1500:]])
+        withheld_keys = {fold(term.text) for term in titles[:1500]}  # As in a case, these are never public.
+        listed = [term for term in titles if fold(term.text) not in withheld_keys]
+        index = TermIndex([*names[:45], *titles[:1500]], [*names[45:], *listed])
         for path in args.texts:
             results[path.stem] += [bool(index.find(text)) for text in draw(path, _TEXTS_PER_TRIAL)]
         for label, form, terms in (

@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.choices import load_choices
 from portal.campaigns.declines import has_declined
 from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.queries import get_issue_row
@@ -31,15 +32,11 @@ def map_signatures(session: Session, campaign_id: str) -> Mapping[str, bool]:
 
 
 def find_naming(session: Session, campaign_id: str, member_id: str) -> str | None:
-    """Return a company's naming choice in the last sealed letter that it signed, or None."""
-    company_ids = list_company_ids(session, member_id)
-    choices = (
-        entry["consent"]
-        for issue_id in reversed(list_sealed_ids(session, campaign_id))
-        for entry in get_issue_row(session, issue_id).record["signatories"]["named"]
-        if entry["member"] in company_ids
-    )
-    return next(choices, None)
+    """Return a company's naming choice in the case, or None unless it is on a sealed letter."""
+    company_id = list_company_ids(session, member_id)[0]
+    if company_id not in map_signatures(session, campaign_id):
+        return None
+    return load_choices(session, campaign_id, [company_id]).get(company_id, {}).get("naming")
 
 
 def list_signatory_members(

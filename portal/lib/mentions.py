@@ -29,7 +29,7 @@ _TOKEN: Final = re.compile(rf"[{_UNSPACED}]|[^\W_{_UNSPACED}]+|&")
 _INVISIBLE: Final = re.compile("[*]{2}|[\u00ad\u200b-\u200f\u2060\ufe00-\ufe0f\ufeff\U000e0100-\U000e01ef]")
 _OPENING_QUOTE: Final = re.compile(r"([\"'*][^\w\s]*|[“‘„«「『《〈【]\W*)$")
 _CLOSING_QUOTE: Final = re.compile(r"([^\w\s]*[\"'*“]|\W*[”’»」』》〉】])(?![a-z])")
-_SENTENCE_BREAK: Final = re.compile(r"(?<=[.!?])\s+(?=[A-Z]|$)|(?<=。)|\n")
+_SENTENCE_BREAK: Final = re.compile(r"(?<=[.!?])\s+(?=[A-Z]|$)|(?<=。)(?![」』])|\n")
 _STRUCTURAL_KEYS: Final = frozenset({"id", "kind", "type", "style", "align", "digest", "version"})
 _MAX_CONTEXT: Final = 160
 _DISTINCTIVE_LENGTH: Final = 13
@@ -143,7 +143,8 @@ def _is_mention(term: Term, span: _Span, is_title_field: bool) -> bool:
         is_long_enough = len(key) > 2 or (len(key) == 2 and (is_unspaced or words in term.text))
         return has_legal_form or bool(is_name and is_long_enough and not is_in_longer_word)
     if is_title_field or (_OPENING_QUOTE.search(before) and _CLOSING_QUOTE.match(after)):
-        return True
+        is_defined_word = re.fullmatch("[a-z]+", words) and words not in term.text  # Such as “we”.
+        return is_title_field or not is_defined_word
     if is_unspaced:
         script_count = sum(bool(re.search(f"[{script}]", words)) for script in _MIN_JOINED_LENGTHS)
         return len(key) >= (5 if script_count > 1 else 9)

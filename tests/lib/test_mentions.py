@@ -5,7 +5,7 @@ import pytest
 from portal.lib.mentions import Term, TermIndex
 
 NAMES = ["Aoba Animation Ltd", "Next plc", "株式会社ベース"]
-TITLES = ["The House", "September", "Let Me Know", "Starfall Odyssey Vol. 2", "約束", "星降る夜の旅"]
+TITLES = ["The House", "September", "Let Me Know", "Starfall Odyssey Vol. 2", "約束", "星降る夜の旅", "Us"]
 TERMS = [*map(Term, NAMES), *(Term(title, is_title=True) for title in TITLES)]
 
 
@@ -18,6 +18,7 @@ def find(text, **options):
     [
         "The bill passed the House the next day.",
         "Captured in **September**. Let me know.",
+        "This binds the association (“us”).",
         "データベースの削除を約束した。",
     ],
 )
@@ -36,7 +37,7 @@ def test_ordinary_words_are_not_mentions(text):
         ("They copied *September*.", TITLES[1]),
         ("They copied Let Me Know.", TITLES[2]),
         ("They copied Starfall Odyssey.", TITLES[3]),
-        ("『約束』の複製", TITLES[4]),
+        ("『約束。』の複製", TITLES[4]),
         ("星降る夜の旅の複製", TITLES[5]),
     ],
 )
