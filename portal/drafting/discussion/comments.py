@@ -182,7 +182,8 @@ def add_comment(
     session.flush()
     payload = {"letter": letter.id, "text": digest_bytes(row.text.encode()), "audience": audience.value}
     log.append(session, act, "drafting:comment:written", row.id, payload)
-    screen_contribution(session, act, row, letter=letter, text=row.text, language=act.language)
+    if audience is not Audience.staff and _find_only_reader(session, parent) is None:
+        screen_contribution(session, act, row, letter=letter, text=row.text, language=act.language)
     add_to_digest(session, act, row)
     hold_reasons = load_uncleared_holds(session, [row.id])
     if parent is not None:

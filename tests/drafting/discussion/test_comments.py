@@ -282,3 +282,17 @@ def test_member_merge_reassigns_comments(scenario):
     db.run(policy.reassign_contributions, scenario.staff, twin_id=duplicate, kept_id=survivor)
     assert list_visible_texts(scenario, get_signatory(scenario, 1)) == ["Too strong."]
     assert list_visible_texts(scenario, get_signatory(scenario)) == []
+
+
+def test_private_thread_is_not_held_for_counsel(scenario):
+    text = "We should all charge the same licence fee."
+    comment = post_comment(scenario, get_signatory(scenario), text)
+    db.run(
+        comments.reply_to_comment,
+        scenario.staff,
+        comment_id=comment.id,
+        text=text,
+        audience=Audience.participants,
+    )
+    assert db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id) == ()
+    assert list_visible_texts(scenario, get_signatory(scenario)) == [text, text]
