@@ -282,14 +282,20 @@ def move_stage(
 ) -> CampaignView:
     """Move the campaign to *stage* and record the *reason*.
 
-    Raises `Conflict` if the transition is not allowed.
+    Raises `Conflict` if the transition is not allowed. The move to the letter stage may be repeated, because
+    issuing a letter also makes it.
     """
     require_permission(act, Permission.stage_move)
     row = db.lock_row(session, Campaign, campaign_id)
-    previous, row.stage = row.stage, transition(STAGE_TRANSITIONS, row.stage, stage, msg("The campaign"))
-    session.add(
-        StageMove(campaign_id=row.id, stage=stage, reason=reason.strip(), at=act.at, moved_by=act.person_id)
-    )
+    previous = row.stage
+    if (previous, stage) != (Stage.letter, Stage.letter):
+        row.stage = transition(STAGE_TRANSITIONS, previous, stage, msg("The campaign"))
+    if session.get(StageMove, (row.id, stage, act.at)) is None:
+        session.add(
+            StageMove(
+                campaign_id=row.id, stage=stage, reason=reason.strip(), at=act.at, moved_by=act.person_id
+            )
+        )
     log.append(session, act, "campaigns:stage:moved", row.id, {"from": previous.value, "to": row.stage.value})
     return _to_campaign_view(row)
 
