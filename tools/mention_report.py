@@ -37,7 +37,7 @@ def main() -> None:
     args = parser.parse_args()
     data = {path: json.loads(path.read_bytes()) for path in (args.names, args.titles, *args.texts)}
     separator, quoted = ("の", "『{}』") if args.japanese else (" ", "“{}”")
-    rng = random.Random(1)  # noqa: S311 - a repeatable sample
+    rng = random.Random(1)
     results = defaultdict(list)
 
     def draw(path: Path, count: int) -> list[str]:

@@ -331,8 +331,9 @@ def _list_own_named_ids(session: Session, act: Actor, issue_id: str) -> list[str
     """Return the entries whose public name can be removed, among the actor's and those merged into it."""
     if service.get_issue(session, act, issue_id).sealed_at is None:
         return []
-    removed = queries.get_name_removals(queries.list_notices(session, issue_id), "public")
-    named = list_all_named(session.get_one(Issue, issue_id).record)
+    row = session.get_one(Issue, issue_id)
+    removed = queries.find_removed_names(session, row, "public")
+    named = list_all_named(row.record)
     public_ids = {
         signatory["member"]
         for signatory in named
@@ -342,7 +343,7 @@ def _list_own_named_ids(session: Session, act: Actor, issue_id: str) -> list[str
 
 
 def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
-    """Remove the actor's member from the names on the public page. Its approval remains.
+    """Remove the actor's member from the names on the case's public pages. Its approval remains.
 
     The page notes that a name was removed. Raise `Conflict` if it does not name the member, or if the member
     is a joint issuer: the letter was issued in its name, so it can only withdraw its signature.

@@ -8,8 +8,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.choices import list_name_removals
 from portal.campaigns.sharing import is_publishable
-from portal.letters.models import Issue, Notice, NoticeKind
+from portal.letters.models import Issue
 from portal.members.aliases import map_aliases
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.rounds.case_queries import list_roll_names
@@ -18,8 +19,7 @@ from portal.signoffs.rounds.case_queries import list_roll_names
 @db.cached_query
 def list_removed_ids(session: Session, campaign_id: str) -> frozenset[str]:
     """Return the companies that removed their name from the public page of any letter of the case."""
-    query = sa.select(Notice.members).join(Issue).where(Issue.campaign_id == campaign_id)
-    return frozenset[str]().union(*session.scalars(query.where(Notice.kind == NoticeKind.unnaming)))
+    return frozenset(list_name_removals(session, campaign_id))
 
 
 def list_removed_names(session: Session, campaign_id: str) -> frozenset[str]:

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased, undefer
 
 from portal import db
+from portal.campaigns.choices import list_name_removals
 from portal.campaigns.sharing import is_publishable
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
@@ -116,7 +117,7 @@ def _build_addenda(session: Session, row: Issue, edition: str, *, counts_only: b
         if "supplements" in projection
         else None
     )
-    statuses = _iter_signatory_statuses(row, projection, withdrawn, get_name_removals(notices, edition))
+    statuses = _iter_signatory_statuses(row, projection, withdrawn, find_removed_names(session, row, edition))
     names = () if counts_only else tuple(statuses)
     named_members = len(projection["signatories"]["named"])
     withdrawn_supporters = (
@@ -224,6 +225,19 @@ def find_live_issue(session: Session, letter_id: str) -> Issue | None:
 def list_notices(session: Session, issue_id: str) -> Sequence[Notice]:
     """Return a letter's notices, oldest first."""
     return db.list_related(session, Notice.issue_id, issue_id)
+
+
+def find_removed_names(session: Session, row: Issue, edition: str) -> dict[str, datetime]:
+    """Return when each company that the public edition names removed its name, on any letter of the case.
+
+    The other edition loses no name, and neither does a joint issuer.
+    """
+    removals = list_name_removals(session, row.campaign_id, row.letter_id) if edition == "public" else {}
+    return {
+        entry["member"]: removals[entry["member"]]
+        for entry in (list_all_named(row.record) if removals else ())
+        if entry["member"] in removals and entry["consent"] == "public" and not entry.get("issuer")
+    }
 
 
 def get_name_removals(entered: Sequence[Notice], edition: str) -> dict[str, datetime]:

@@ -88,7 +88,7 @@ def get_edition_withdrawals(session: Session, row: Issue, edition: str) -> Withd
     withdrawn = tally.list_late_withdrawals(session, row.round_id)
     if not withdrawn:
         return WithdrawalSummary()
-    removed = queries.get_name_removals(queries.list_notices(session, row.id), edition)
+    removed = queries.find_removed_names(session, row, edition)
     summary = summarize_withdrawals(
         EditionKind(edition),
         row.record,

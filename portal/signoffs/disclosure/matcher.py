@@ -1,4 +1,6 @@
-"""Find company names and titles of works in text. No I/O.
+"""Find company names and titles of works in text, as release 0.4 did. No I/O.
+
+Frozen: sealed records are projected with it again. Search typed text with `portal.lib.mentions` instead.
 
 Text and terms are compared as sequences of words, ignoring case, width, accents, markup, punctuation and
 spacing. A name also matches without its legal form, and a title without its volume. A match that may be an
