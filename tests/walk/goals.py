@@ -195,7 +195,7 @@ _OUT_OF_SCOPE_PATHS = re.compile(
     r"^/(account|api|association|settings|members|people|clauses|help|log|inbox|mail|verify|sign-in|campaigns/new)"
     r"|^/(calendar|work/|work$|static)|/brief|/heard"
 )
-_OUT_OF_SCOPE_LABELS = re.compile(r"^(New letter|Sign in|Upload edited Word|Export data)")
+_OUT_OF_SCOPE_LABELS = re.compile(r"^(New letter|Send your first|Sign in|Upload edited Word|Export data)")
 _FINAL_LABELS = re.compile(r"^(Abandon|Cancel|End|Withdraw|Stop taking part|Void|Send back|Do not proceed)")
 _WITHOUT_DETOURS = {SET_UP, INVITE_OFFICER, SIGN_IN, START}
 _DETOUR_RATE = 0.07
