@@ -28,6 +28,7 @@ def find(case, text=TEXT, **options):
     return [mention.term.text for mention in mentions]
 
 
+@pytest.mark.both_databases
 def test_only_a_choice_makes_a_secret_and_never_from_its_owner(case):
     assert find(case) == []
     case.vote()
