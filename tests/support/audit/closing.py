@@ -116,10 +116,14 @@ class _Audit:
     def _check_edition(self, issue: Any, edition: Any, path: Path) -> Iterator[str]:
         files, reach = self.app.extensions["rensho-house"].files, REACH[edition.edition]
         source, pdf = f"the {edition.edition} edition of {issue.reference}", files.get(edition.file_digest)
-        parts = (pdf, files.get(edition.schedule_digest), json.dumps(edition.projection).encode())
+        parts = (
+            pdf,
+            files.get(edition.schedule_digest),
+            json.dumps(edition.projection, ensure_ascii=False).encode(),
+        )
         text = "|".join(map(extract_text, parts))
         withheld = self._list_withheld(reach, [issue.reserved_at])
-        yield from _search(source, text, withheld)
+        yield from self._search(source, text, withheld)
         for opened_at, signed_at in self.wishes.countersignatures:
             if signed_at == issue.reserved_at:
                 for term, description in self._list_withheld(reach, [opened_at]).items():
@@ -140,7 +144,7 @@ class _Audit:
                     name for company in self.companies if mail.to in company.emails for name in company.names
                 }
                 withheld = self._list_withheld(reach, [mail.at, *self._list_times(mail.at + _SECOND)], own)
-                yield from _search(str(mail), mail.extract_text(), withheld)
+                yield from self._search(str(mail), mail.extract_text(), withheld)
 
     def _check_public_pages(self) -> Iterator[str]:
         client = FlaskClient(self.app)
@@ -186,7 +190,12 @@ class _Audit:
             source = f"{url}, read by {reader},"
             if response.status_code >= 500:
                 yield f"Error page: {source} answers {response.status}"
-            yield from _search(source, extract_text(response.data), withheld)
+            yield from self._search(source, extract_text(response.data), withheld)
+
+    def _search(self, source: str, text: str, withheld: dict[str, str]) -> Iterator[str]:
+        for passage in self.wishes.kept_passages:
+            text = text.replace(normalize_text(passage), "|")
+        return (f"Withheld: {source} {description}" for term, description in withheld.items() if term in text)
 
 
 def _shorten(name: str) -> str:
@@ -198,7 +207,3 @@ def _shorten(name: str) -> str:
         r"(株式|有限|合同)会社|(,? (Co|Inc|Ltda?|Limited|GmbH|\(Pty\)|[A-Z.]{2,6})\.?)+$", "", name
     ).strip()
     return short if " " in short or (not short.isascii() and len(short) >= 4) else name
-
-
-def _search(source: str, text: str, withheld: dict[str, str]) -> Iterator[str]:
-    return (f"Withheld: {source} {description}" for term, description in withheld.items() if term in text)

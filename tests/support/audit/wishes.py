@@ -34,6 +34,8 @@ class Wishes:
     """By email address, the time before which its links have been revoked."""
     countersignatures: list[tuple[datetime, datetime]] = field(default_factory=list)
     """When an officer opened a page, and when they countersigned on it."""
+    kept_passages: set[str] = field(default_factory=set)
+    """The passages that a user chose to keep. A name or title is excused only within one of them."""
     _merged: dict[str, set[str]] = field(default_factory=dict)
 
     def choose(self, company: str, naming: str, listing: str = "same", *, at: datetime | None = None) -> None:
