@@ -33,6 +33,8 @@ from portal.jobs.worker import Worker
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation, open_installation
+from portal.letters.preflight.findings import PASSAGE
+from portal.letters.preflight.service import check_round
 from portal.letters.verification import service as verification
 from portal.members import service as members
 from portal.members.registry.branding import load_branding
@@ -387,6 +389,18 @@ def _run_campaign(
     return round_.id, revision.letter_id
 
 
+def _print_questions(context: _RehearsalContext, round_id: str) -> list[str]:
+    """Print each passage that an officer would have to keep or edit, and return the values that keep them."""
+    findings = db.read(check_round, context.staff(), round_id=round_id, house=context.house)
+    questions = [finding for finding in findings if finding.code == PASSAGE]
+    for question in questions:
+        message = msg(
+            "The officer would be asked whether to keep this. %(question)s", question=question.message
+        )
+        _print_notice(context.report, message)
+    return [question.target for question in questions]
+
+
 def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) -> tuple[IssueView, datetime]:
     """Close the round, then countersign and issue the letter. Return it and the time of sealing.
 
@@ -397,6 +411,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
         context.report.table()
         missing = join_messages(verdict.missing)
         raise Conflict(msg("Quorum not met, so no letter was issued. Still needed: %(what)s", what=missing))
+    keep = _print_questions(context, round_id)
     with context.report.phase(msg("Countersigning, issuing and sealing"), 3) as step:
         round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
         step()
@@ -410,7 +425,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
         step()
         staff = context.staff()
         try:
-            issue = scenario.seal_letter(staff, letter_id, context.house)
+            issue = scenario.seal_letter(staff, letter_id, context.house, keep)
         except ValueError as error:
             raise Conflict(msg("The letter could not be created: %(reason)s", reason=str(error))) from error
         sealed_at = staff.at + scenario.SEALING_DELAY

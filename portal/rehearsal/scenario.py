@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import email
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from email.message import EmailMessage
@@ -354,9 +354,9 @@ def issue_letter(staff: Actor, letter_id: str, house: Installation, worker: Work
     return db.read(letters.get_issue, staff, view.id)
 
 
-def seal_letter(staff: Actor, letter_id: str, house: Installation) -> IssueView:
+def seal_letter(staff: Actor, letter_id: str, house: Installation, keep: Collection[str] = ()) -> IssueView:
     """Reserve and seal the letter like `issue_letter`, leaving the worker's jobs undone."""
-    view = db.run(issuance.reserve_issue, staff, letter_id=letter_id, house=house)
+    view = db.run(issuance.reserve_issue, staff, letter_id=letter_id, house=house, keep=keep)
     # Seal directly: the worker's job would swallow any error and retry later.
     issuance.seal_issue(system_actor(staff.at + SEALING_DELAY), issue_id=view.id, house=house)
     return db.read(letters.get_issue, staff, view.id)

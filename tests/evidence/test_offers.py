@@ -216,16 +216,10 @@ def test_title_known_only_from_evidence_follows_naming_in_other_exhibits_and_the
     case.add_sentence(f"One example is “{OFFERED}”.")
     case.vote()
     assert "A second scene" not in case.project()
-    findings = list(check_disclosure(*case.build_record(), is_final=True))
-    [blocking] = [finding.message.render("en") for finding in findings if finding.blocking]
-    assert f"“{OFFERED}” cannot be listed in the public edition" in blocking
-    assert any(
-        "signs without agreeing" in finding.message.render("en")
-        for finding in check_disclosure(*case.build_record(), is_final=False)
-    )
+    assert f"“{OFFERED}” cannot be listed" in case.list_questions()[0].message.render("en")
     case.scenario.sign(1)
     assert "A second scene" in case.project()
-    assert not list(check_disclosure(*case.build_record(), is_final=True))
+    assert case.list_questions() == []
 
 
 def test_text_with_an_offered_title_is_reported_at_each_step_and_not_issued(case_without_lists):

@@ -11,6 +11,7 @@ from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance import snapshot
+from portal.letters.preflight.service import check_round
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
@@ -75,17 +76,26 @@ class Campaign:
         self.scenario.sign(0)
         self.scenario.sign(1, consents=HIDDEN)
 
-    def reserve(self):
+    def reserve(self, **options):
         self.scenario.round = db.run(signoffs.close_round, self.staff, round_id=self.scenario.round.id)
         self.scenario.countersign()
         return db.run(
-            issuance.reserve_issue, self.staff, letter_id=self.scenario.letter_id, house=self.installation
+            issuance.reserve_issue,
+            self.staff,
+            letter_id=self.scenario.letter_id,
+            house=self.installation,
+            **options,
         )
 
-    def issue(self):
-        reserved = self.reserve()
+    def issue(self, **options):
+        reserved = self.reserve(**options)
         issuance.seal_issue(self.staff, issue_id=reserved.id, house=self.installation)
         return db.read(letters.get_issue, self.staff, reserved.id)
+
+    def list_questions(self):
+        """Return the findings for the passages that the officer could keep."""
+        findings = db.read(check_round, self.staff, round_id=self.scenario.round.id, house=self.installation)
+        return [finding for finding in findings if finding.code == "passage"]
 
     def build_record(self):
         def build(session, act):

@@ -48,6 +48,7 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
             accept_overdue=bool(request.form.get("accept_overdue")),
             accept_empty_annex=accepts_empty_annex(),
             accept_restored=accepts_restored(),
+            keep=request.form.getlist("keep"),
         )
     except PortalError as error:
         return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))

@@ -22,16 +22,13 @@ from portal.dashboard.progress import CampaignStatus
 from portal.dashboard.status_page import StatusPage, get_round_status_page, get_status_page
 from portal.dashboard.views.base import bp
 from portal.dashboard.views.sign_on import load_sign_on_section
-from portal.letters.preflight.earlier_letters import list_withheld_earlier
 from portal.signoffs import service as signoffs
-from portal.signoffs.disclosure.notices import NamedMember
 from portal.signoffs.views.base import bp as signoffs_bp
 from portal.signoffs.views.base import get_section_headings, get_template_context
 from portal.signoffs.views.countersign import OfficerAction, build_officer_action
 from portal.web.access import route
 from portal.web.components.table_view import TableListing, get_table_listing
 from portal.web.context import current_actor, is_polling_request
-from portal.web.installation import current_installation
 
 
 @dataclass(frozen=True)
@@ -92,12 +89,6 @@ def _render(
     round_ = page.status.round if page.signing else None
     has_reservations = page.signing is not None and bool(page.signing.reservations)
     shows_sign_on = not page.is_outdated and not is_polling_request()
-    is_later = page.status.letter is not None and page.status.letter.number > 1
-    withheld: tuple[NamedMember, ...] = ()
-    if round_ and page.signing and is_later:
-        withheld = db.read(
-            list_withheld_earlier, act, round_, page.signing.unconsented, current_installation()
-        )
     return render_template(
         "desk/status.html",
         **get_template_context(),
@@ -107,7 +98,6 @@ def _render(
         action=action or (build_officer_action(act, round_) if round_ else None),
         headings=get_section_headings(act, round_.revision_id) if round_ and has_reservations else {},
         has_additions=any(view.frozen_at for view in db.fetch(list_late_rounds, page.status)),
-        withheld_earlier=withheld,
         problems=problems,
         is_polled=is_polling_request(),
     )

@@ -26,7 +26,7 @@ from portal.letters.issuance.snapshot import build_expected_issuers, complete_de
 from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.pdf.letter import render_letter_pdf, render_text_pdf
 from portal.letters.preflight import service as preflight
-from portal.letters.preflight.findings import OVERDUE, reject_blocking
+from portal.letters.preflight.findings import OVERDUE, PASSAGE, reject_blocking
 from portal.letters.record import editions, images
 from portal.letters.record import schema as records
 from portal.letters.record.presentation import describe_presentation
@@ -42,7 +42,7 @@ DRAFT_TASK: Final = "letters.draft"
 MAX_INLINE_WORKS: Final = 2_000
 """Maximum number of works rendered within a request (about half a second; 100,000 take a minute)."""
 MIMETYPE: Final = "application/pdf"
-_HARMLESS_IN_DRAFTS: Final = frozenset({"seal", OVERDUE})
+_HARMLESS_IN_DRAFTS: Final = frozenset({"seal", OVERDUE, PASSAGE})
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ idempotent: any number of workers may repeat it, and only the first result is re
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
@@ -106,6 +106,7 @@ def reserve_issue(
     entries: str | None = None,
     accept_empty_annex: bool = True,
     accept_restored: bool = True,
+    keep: Collection[str] = (),
 ) -> IssueView:
     """Freeze an approved, countersigned letter under a new reference and enqueue the job that seals it.
 
@@ -115,6 +116,7 @@ def reserve_issue(
     *accept_overdue* issues the letter although a deadline in it has passed.
     Without *accept_empty_annex*, a schedule that lists no work in any edition raises `StaleDataError`.
     Without *accept_restored*, so does a round that was opened before a recovery.
+    *keep* has the ``target`` of each finding whose passage stays in the letter.
     """
     require_permission(act, Permission.letter_issue, about=step_up_binding(letter_id))
     return _reserve(
@@ -127,6 +129,7 @@ def reserve_issue(
         entries=entries,
         accept_empty_annex=accept_empty_annex,
         accept_restored=accept_restored,
+        keep=keep,
     )
 
 
@@ -143,6 +146,7 @@ def countersign_and_issue(
     entries: str | None = None,
     accept_empty_annex: bool = True,
     accept_restored: bool = True,
+    keep: Collection[str] = (),
 ) -> IssueView | None:
     """Countersign a letter and, if that was the last signature needed, reserve it in the same transaction.
 
@@ -177,6 +181,7 @@ def countersign_and_issue(
             accept_overdue=accept_overdue,
             accept_empty_annex=accept_empty_annex,
             accept_restored=accept_restored,
+            keep=keep,
         )
         campaigns.record_letter_issued(session, act, campaign_id=issue.campaign_id, reference=issue.reference)
         return issue
@@ -193,6 +198,7 @@ def _reserve(
     accept_overdue: bool,
     accept_empty_annex: bool,
     accept_restored: bool,
+    keep: Collection[str] = (),
     entries: str | None = None,
 ) -> IssueView:
     if original := drafting.load_letter(session, letter_id).supplements:
@@ -208,7 +214,7 @@ def _reserve(
             )
         return build_issue_view(session, existing)
     reject_blocking(preflight.check_seal(house, act.at, is_final=True))  # Before the costly record is built.
-    checked = preflight.check_snapshot(session, act, snapshot, house)
+    checked = preflight.check_snapshot(session, act, snapshot, house, keep)
     reject_blocking(
         finding for finding in checked.findings if not (accept_overdue and finding.code == OVERDUE)
     )
@@ -254,6 +260,8 @@ def _reserve(
             "revision": snapshot.revision_digest,
         },
     )
+    if kept := record["redacted"]["kept"]:  # Only the record has the digests, which could be guessed.
+        log.append(session, act, "letters:passages:kept", issue_id, {"count": len(kept)})
     return build_issue_view(session, issue)
 
 

@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns.service import list_participants
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import get_localized_text, msg
+from portal.drafting.composition.brief import Publication
 from portal.evidence.offers import describe_accepted_offers, list_offered_titles
 from portal.letters.installation import Installation
+from portal.letters.issuance.edition_terms import Letter, load_edition_terms
+from portal.letters.issuance.passages import PassageReview
 from portal.letters.issuance.vote_summary import build_vote_summary
 from portal.letters.issuance.withheld_titles import find_withheld_titles
 from portal.letters.models import Issue
+from portal.letters.preflight import publication
+from portal.letters.preflight.findings import Finding, reject_blocking
 from portal.letters.record import editions
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
@@ -31,7 +37,9 @@ from portal.members import service as members
 from portal.members.aliases import map_aliases
 from portal.signoffs.answers.entry import describe_location, describe_names, describe_signer
 from portal.signoffs.disclosure.matcher import Matcher
+from portal.signoffs.disclosure.promises import list_promised_ids, uses_frozen_search
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
+from portal.signoffs.rounds.case_queries import list_roll_names
 from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
 from portal.signoffs.schedule.marks import load_marks
 from portal.signoffs.schedule.snapshots import build_round_schedule, list_removed_titles
@@ -44,23 +52,74 @@ def build_round_record(
 ) -> tuple[dict[str, Any], list[records.ScheduledWork]]:
     """Return the full record of a frozen round and its works. Without a reference, build a draft.
 
-    Raise `Conflict` if the text names a company that an edition must not show. Drafts are exempt, because not
+    No passage is kept, so raise `Conflict` if the text has one that must be. Drafts are exempt, because not
     every member may have answered yet.
     """
+    full, works, findings = build_reviewed_record(session, act, frozen, house)
+    if reference is None:
+        return full, works
+    reject_blocking(findings)
+    return add_reference(full, reference, house), works
+
+
+def build_reviewed_record(
+    session: Session,
+    act: Actor,
+    frozen: IssuanceSnapshot,
+    house: Installation,
+    *,
+    choice: Publication | None = None,
+    keep: Collection[str] = (),
+) -> tuple[dict[str, Any], list[records.ScheduledWork], list[Finding]]:
+    """Return a round's draft record, its works, and the passages in question that are not in *keep*.
+
+    *choice* is what is to be published.
+    """
+    campaign_id = frozen.campaign_id
+    supporters = list_supporters(session, act, round_id=frozen.round_id)
+    full, works = _build_draft(session, act, frozen, house, supporters)
+    full = publication.apply_publication_choice(full, choice)
+    issues = (session.get_one(Issue, key) for key in case_names.list_sealed_ids(session, campaign_id))
+    sealed = [(issue.record, [*map(deserialize_scheduled_work, issue.works)]) for issue in issues]
+    signoffs = (*frozen.signoffs, *(supporter.printed for supporter in supporters if supporter.printed))
+    company_ids = {key for key, _name in list_roll_names(session, campaign_id)}
+    company_ids.update(participant.member_id for participant in list_participants(session, campaign_id))
+    review = PassageReview(
+        full=full,
+        works=works,
+        terms={
+            edition: load_edition_terms(session, campaign_id, edition, (full, works), sealed)
+            for edition in editions.list_editions(full)
+        },
+        signoffs={signoff.member_id: signoff for signoff in signoffs},
+        company_names=members.member_names(session, company_ids),
+        promised_ids=list_promised_ids(session, campaign_id),
+        keep=keep,
+    )
+    return full, works, review.apply()
+
+
+def _build_draft(
+    session: Session,
+    act: Actor,
+    frozen: IssuanceSnapshot,
+    house: Installation,
+    supporters: Sequence[Supporter],
+) -> tuple[dict[str, Any], list[records.ScheduledWork]]:
     by_member = {signoff.member_id: signoff for signoff in frozen.signoffs}
     lines = names.sort_members(
         [line for line in frozen.roll if line.member_id in by_member], frozen.frame["order"]
     )
     zone = members.get_time_zone(session, house.settings)
     signatories = [_build_signatory(line, by_member[line.member_id], frozen, zone) for line in lines]
-    supporters = list_supporters(session, act, round_id=frozen.round_id)
     works = _collect_works(session, frozen, [line.member_id for line in lines])
     earlier = list(_load_earlier_letters(session, frozen.frame))
-    for record, _works in earlier:  # A supplement must not name a company that its letter hides.
-        works = omit_hidden_creators(record, records.EditionKind.public, works)
-    if removed_names := case_names.list_removed_names(session, frozen.campaign_id):
+    if uses_frozen_search(frozen.frame):
+        for record, _works in earlier:  # A supplement must not name a company that its letter hides.
+            works = omit_hidden_creators(record, records.EditionKind.public, works)
+        removed_names = case_names.list_removed_names(session, frozen.campaign_id)
         works = editions.omit_creators(Matcher(removed_names), works)
-    letter = _build_letter_content(act, frozen, reference, house, zone)
+    letter = _build_letter_content(act, frozen, None, house, zone)
     absent = [line for line in frozen.roll if line.member_id not in by_member]
     absent_names = {
         line.member_id: {**line.names, **({"legal": line.legal_name} if line.legal_name else {})}
@@ -77,6 +136,27 @@ def build_round_record(
     )
     if "supplements" in frozen.frame:
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
+    if numbers := {exhibit["number"] for exhibit in frozen.frame["exhibits"] if "salt" in exhibit}:
+        full.setdefault("redacted", {})["offers"] = [
+            offer
+            for offer in describe_accepted_offers(session, frozen.campaign_id)
+            if offer["number"] in numbers
+        ]
+    if uses_frozen_search(full):
+        return _add_frozen_omissions(session, full, works, frozen, absent, earlier), works
+    full.setdefault("redacted", {}).update(find_redacted_fields(session, full, works, (), earlier))
+    return full, works
+
+
+def _add_frozen_omissions(
+    session: Session,
+    full: dict[str, Any],
+    works: Sequence[records.ScheduledWork],
+    frozen: IssuanceSnapshot,
+    absent: Sequence[RollLine],
+    earlier: Sequence[Letter],
+) -> dict[str, Any]:
+    """Return *full* with what layouts up to 7 omit, as their signers were told."""
     withheld = _add_withheld_earlier(session, full, frozen)
     _add_withheld_titles(session, full, frozen)
     full = _with_aliases(session, full, withheld)
@@ -86,16 +166,8 @@ def build_round_record(
         removed += [row[1] for row in load_submitted_titles(session, [latest.id for latest in lists])]
     if redacted := find_redacted_fields(session, full, works, absent, earlier, removed):
         full.setdefault("redacted", {}).update(redacted)
-    if numbers := {exhibit["number"] for exhibit in frozen.frame["exhibits"] if "salt" in exhibit}:
-        full.setdefault("redacted", {})["offers"] = [
-            offer
-            for offer in describe_accepted_offers(session, frozen.campaign_id)
-            if offer["number"] in numbers
-        ]
     add_omissions(full, works, withheld)
-    if reference is not None:
-        reject_hidden_names(full, works)
-    return full, works
+    return full
 
 
 def _add_withheld_earlier(

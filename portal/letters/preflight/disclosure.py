@@ -12,6 +12,7 @@ from portal.letters.record.editions import get_edition_exhibits, list_editions, 
 from portal.letters.record.schema import EditionKind, ScheduledWork, iter_blocks
 from portal.letters.record.supporters import list_supporters
 from portal.signoffs.disclosure.matcher import TermKind
+from portal.signoffs.disclosure.promises import uses_frozen_search
 
 _FIXES: Final = {
     "exhibits": "exhibit",
@@ -41,23 +42,8 @@ def check_disclosure(
             name=term,
         )
         yield Finding("mention", message)
-    hidden = {
-        edition: [] if "supplements" in full else list_hidden_offers(published or full, edition, works)
-        for edition in list_editions(full)
-    }
-    for number in hidden[EditionKind.public]:
-        message = msg(
-            "Exhibit %(n)s will have no description or image unless the company that offered it signs, "
-            "is named and lists the work in any schedule.",
-            n=number,
-        )
-        if not all(number in numbers for numbers in hidden.values()):
-            message = msg(
-                "The public edition omits the title, description, image and URL of exhibit %(n)s, because "
-                "it withholds the work or the company that offered it.",
-                n=number,
-            )
-        yield Finding("mention", message, fix="exhibit")
+    hidden = _map_hidden_offers(published or full, works)
+    yield from _check_offers(hidden)
     reported = set()
     supporter_ids = {supporter["member"] for supporter in list_supporters(full)}
     mentions = find_disclosures(full, works, hide_all=not is_final)
@@ -78,6 +64,40 @@ def check_disclosure(
             if is_blocking and not mention.is_supplement and supporter_ids.intersection(mention.member_ids):
                 message = msg("%(problem)s Alternatively, void the supporter’s signature.", problem=message)
             yield Finding("mention", message, is_blocking, get_fix(mention))
+
+
+def check_fixed_omissions(full: Mapping[str, Any], works: Sequence[ScheduledWork]) -> Iterator[Finding]:
+    """Report what a round's record omits whatever the officer decides."""
+    if uses_frozen_search(full):
+        findings = check_disclosure(full, works, is_final=True)
+        yield from (one for one in findings if not one.blocking and one.fix in {"", "exhibit"})
+    else:
+        yield from _check_offers(_map_hidden_offers(full, works))
+
+
+def _map_hidden_offers(
+    full: Mapping[str, Any], works: Sequence[ScheduledWork]
+) -> dict[EditionKind, list[int]]:
+    return {
+        edition: [] if "supplements" in full else list_hidden_offers(full, edition, works)
+        for edition in list_editions(full)
+    }
+
+
+def _check_offers(hidden: Mapping[EditionKind, Sequence[int]]) -> Iterator[Finding]:
+    for number in hidden[EditionKind.public]:
+        message = msg(
+            "Exhibit %(n)s will have no description or image unless the company that offered it signs, "
+            "is named and lists the work in any schedule.",
+            n=number,
+        )
+        if not all(number in numbers for numbers in hidden.values()):
+            message = msg(
+                "The public edition omits the title, description, image and URL of exhibit %(n)s, because "
+                "it withholds the work or the company that offered it.",
+                n=number,
+            )
+        yield Finding("mention", message, fix="exhibit")
 
 
 def _check_omissions(

@@ -10,7 +10,9 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage
 
 OVERDUE: Final = "overdue"
-"""The code of the only blocking finding that the issuer may accept."""
+"""The code of a deadline that has passed, which the issuer may accept."""
+PASSAGE: Final = "passage"
+"""The code of a passage that the issuer may keep, by sending back the finding's ``target``."""
 
 
 @dataclass(frozen=True)

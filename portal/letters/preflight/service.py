@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import date, datetime
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -38,7 +38,6 @@ from portal.letters.preflight.review_note import note_mentions
 from portal.letters.preflight.roll import check_dropped_members
 from portal.letters.preflight.supporters import check_duplicates, check_entries, check_resending
 from portal.letters.record import schema as records
-from portal.letters.record.omissions import omit_exhibit_urls
 from portal.letters.record.supporters import list_supporters
 from portal.letters.register import queries
 from portal.lib.company_names import get_base_key
@@ -283,13 +282,18 @@ def check_round(session: Session, act: Actor, *, round_id: str, house: Installat
 
 
 def check_snapshot(
-    session: Session, act: Actor, frozen: IssuanceSnapshot, house: Installation
+    session: Session, act: Actor, frozen: IssuanceSnapshot, house: Installation, keep: Collection[str] = ()
 ) -> CheckedLetter:
     """Build and check a round's record. Raise `Conflict` if it supplements a letter that is not in force."""
     view = signoffs.get_round_unchecked(session, frozen.round_id)
-    full, works = snapshot.build_round_record(session, act, frozen, None, house)
-    choice = publication.find_publication_choice(session, frozen.letter_id, full["sections"])
+    sections = frozen.document.as_json()["sections"]
+    choice = publication.find_publication_choice(session, frozen.letter_id, sections)
+    full, works, passages = snapshot.build_reviewed_record(
+        session, act, frozen, house, choice=choice, keep=keep
+    )
     is_final = view.countersigning is not None or progress.is_finished(session, view, act.at)
+    if not is_final:
+        passages = [replace(finding, blocking=False) for finding in passages]
     findings = run_preflight(
         _add_sample_reference(session, full, house),
         works,
@@ -297,6 +301,7 @@ def check_snapshot(
         choice=choice,
         opened_on=view.opened_at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).date(),
         seal=check_seal(house, act.at, is_final=is_final),
+        mentions=(*passages, *disclosure.check_fixed_omissions(full, works)),
     )
     findings = (
         *check_mandates(session, full, frozen.campaign_id),
@@ -304,10 +309,7 @@ def check_snapshot(
         *check_duplicates(session, full, frozen.round_id),
         *check_countries(session, full),
     )
-    record = publication.apply_publication_choice(full, choice)
-    if record != full:  # A letter without names omits more of its exhibits.
-        omit_exhibit_urls(record, works)
-    return CheckedLetter(record, works, findings)
+    return CheckedLetter(full, works, findings)
 
 
 def check_seal(house: Installation, at: datetime, *, is_final: bool) -> Iterator[Finding]:

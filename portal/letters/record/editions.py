@@ -89,7 +89,16 @@ def omit_hidden_creators(
 
 def omit_creators(matcher: Matcher, works: Sequence[ScheduledWork]) -> list[ScheduledWork]:
     """Return *works* without the creators in which *matcher* finds a name."""
-    hidden = set(filter(matcher.find, {name for work in works for name in work.creators}))
+    creators = {name for work in works for name in work.creators}
+    return _remove_creators(set(filter(matcher.find, creators)), works)
+
+
+def _has_recorded_omissions(full: Mapping[str, Any]) -> bool:
+    """Return True if the record lists what it omits, as from layout 8. Any other is searched again."""
+    return "creators" in full.get("redacted", {})
+
+
+def _remove_creators(hidden: set[str], works: Sequence[ScheduledWork]) -> list[ScheduledWork]:
     return [
         work
         if hidden.isdisjoint(work.creators)
@@ -175,11 +184,12 @@ def find_omitted_fields(
     """Return the exhibit's number and the field for each field that would disclose something in *edition*."""
     if not full["exhibits"]:
         return set()
-    matcher = get_hidden_content(full, edition, works).build_matcher()
-    fields = find_disclosing_fields(matcher, get_edition_exhibits(full, edition))
-    fields |= {
+    fields = {
         (number, name) for number in list_hidden_offers(full, edition, works) for name in EXHIBIT_FIELDS
     }
+    if not _has_recorded_omissions(full):
+        matcher = get_hidden_content(full, edition, works).build_matcher()
+        fields |= find_disclosing_fields(matcher, get_edition_exhibits(full, edition))
     return fields | {(number, name) for number, name in full.get("redacted", {}).get(edition, ())}
 
 
@@ -218,7 +228,11 @@ def project_record(
     if digest_bytes(schedule) != schedule_summary["digest"] if schedule_summary else works:
         raise ValueError("these are not the works of the record")
     visible, hidden = _split_by_visibility(full, edition)
-    listed = omit_hidden_creators(full, edition, filter_edition_works(edition, signatories, works))
+    listed = filter_edition_works(edition, signatories, works)
+    if _has_recorded_omissions(full):
+        listed = _remove_creators(set(full["redacted"]["creators"][edition]), listed)
+    else:
+        listed = omit_hidden_creators(full, edition, listed)
     if listed != list(works):
         schedule = build_csv(listed)
     named = _project_signatories(visible, edition)

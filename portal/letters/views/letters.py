@@ -132,6 +132,7 @@ def reserve(letter_id: str) -> ResponseReturnValue:
                 accept_overdue=bool(request.form.get("accept_overdue")),
                 accept_empty_annex=accepts_empty_annex(),
                 accept_restored=accepts_restored(),
+                keep=request.form.getlist("keep"),
             )
         except (StaleDataError, StepUpRequiredError, ValidationError) as error:
             problems = (FieldError("", error.sentence),)

@@ -21,6 +21,7 @@ from portal.letters.register.queries import find_live_issue
 from portal.letters.signer_summary import find_letter_withdrawal
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.lib.company_names import list_similarity_keys
+from portal.lib.mentions import Term, TermIndex
 from portal.members.service import MemberView, list_members
 from portal.sending.matching import get_name_keys, list_possible_members
 from portal.sending.signers import Signer
@@ -28,7 +29,6 @@ from portal.signoffs import tally
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.answers.narrowing import narrow_naming
 from portal.signoffs.consents import Naming
-from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.accounts import has_two_person_rule
@@ -323,7 +323,7 @@ def _find_mentioned(session: Session, view: RoundView, answers: Iterable[SignOnA
     if not (names := [answer.organisation for answer in answers if answer.naming is not Naming.public]):
         return set()
     document = drafting.load_revision(session, view.revision_id).document
-    return {mention.term for mention in Matcher(names).find(document.as_json())}
+    return {mention.term.text for mention in TermIndex(map(Term, names)).find(document.as_json())}
 
 
 def _to_answer(row: SignOnRequest) -> SignOnAnswer:

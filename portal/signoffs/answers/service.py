@@ -98,6 +98,7 @@ class NewSignoff:
     is_confirmed: bool = False
     company_name: str | None = ""
     job_title: str = ""
+    passages: Sequence[str] = ()
 
 
 def submit_signoff(
@@ -117,6 +118,7 @@ def submit_signoff(
     printed_person: Mapping[str, str] | None = None,
     company_name: str | None = None,
     job_title: str = "",
+    passages: Sequence[str] = (),
 ) -> ReceiptView:
     """Record the member's sign-off, superseding any earlier one, and return the receipt.
 
@@ -128,7 +130,8 @@ def submit_signoff(
     in Latin script; None keeps the one that the signer gave before. *printed_person* is printed instead of
     the signer: see `parse_printed_person`. *company_name* is the displayed `digest_name`; None means the
     current name, and "" leaves a corrected name to be confirmed separately. *job_title* is recorded with an
-    approval; without it, the letter prints the account's.
+    approval; without it, the letter prints the account's. *passages* are the digests of the passages that
+    the signer was told will stay in the letter.
 
     Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
     or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
@@ -181,6 +184,7 @@ def submit_signoff(
         is_confirmed=True,
         company_name=company_name,
         job_title=job_title,
+        passages=passages if parsed_consents else (),
     )
     return record_signoff(session, act, new)
 
@@ -477,6 +481,8 @@ def build_signoff_row(
         document["merged_into"] = act.member_id  # The member whose authority the evidence records.
     if line.kind == SUPPORTER_KIND:
         document["supporter"] = True
+    if new.passages:
+        document["passages"] = list(new.passages)
     if new.job_title:
         document["job_title"] = new.job_title
     return {

@@ -16,16 +16,27 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.secrets import list_terms
+from portal.core.digest import digest_of
 from portal.drafting import service as drafting
 from portal.evidence.offers import list_offered_titles
 from portal.lib.company_names import get_base_key
+from portal.lib.mentions import Term, TermIndex
 from portal.lib.title_keys import fold, list_short_titles
 from portal.members.aliases import map_aliases
+from portal.members.service import member_names
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.consents import Listing, Naming
 from portal.signoffs.disclosure.matcher import Matcher, Mention, PrefixCollector, TermKind
-from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_letter_mentions, list_party_names
+from portal.signoffs.disclosure.passages import (
+    EXHIBIT_FIELDS,
+    iter_exhibit_mentions,
+    iter_letter_mentions,
+    list_letter_texts,
+    list_party_names,
+)
+from portal.signoffs.disclosure.promises import list_promised_ids, uses_frozen_search
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
@@ -43,15 +54,19 @@ _MANY_WORKS: Final = 10**9
 class MentionNotice:
     """The passages that mention a member or its works.
 
-    ``in_text`` need its consent for the letter to be issued; ``possible`` may be a coincidence;
-    ``in_exhibits`` are left out of an edition that it does not agree to. ``is_required`` is True if the
-    quorum rule singles the member out, for example as the only one in a category.
+    ``in_text`` will stay in the letter, and ``in_exhibits`` are left out of an edition that it does not agree
+    to, unless the officer keeps them. ``possible`` is always empty. ``is_required`` is True if the quorum
+    rule singles the member out, for example as the only one in a category.
     """
 
     in_text: tuple[Mention, ...] = ()
     possible: tuple[Mention, ...] = ()
     in_exhibits: tuple[Mention, ...] = ()
     is_required: bool = False
+
+    def digest_passages(self, kind: str) -> str:
+        """Return the form value that lists the passages in the text that mention this *kind* of term."""
+        return " ".join(digest_of(mention.passage) for mention in self.in_text if mention.kind == kind)
 
 
 @dataclass(frozen=True)
@@ -61,6 +76,7 @@ class NamedMember:
     names: Mapping[str, str]
     mention: Mention
     has_answered: bool
+    member_id: str = ""
 
 
 def get_mention_notice(
@@ -94,24 +110,44 @@ def get_mention_notice(
 
     def search(*other_names: str) -> tuple[list[Mention], list[Mention]]:
         visible_names = [*list_party_names(view.frame), *other_names]
-        return search_with(Matcher(names, titles, visible_names=visible_names))
+        if uses_frozen_search(view.frame):
+            return search_with(Matcher(names, titles, visible_names=visible_names))
+        terms = [*map(Term, names), *(Term(title, is_title=True) for title in titles)]
+        index = TermIndex(terms, map(Term, visible_names))
+        return _find_in_text(session, view, index), [
+            mention
+            for exhibit in redact_frame(view.frame)["exhibits"]
+            for field in EXHIBIT_FIELDS
+            for mention in _find(index, exhibit.get(field), is_title=field == "work")
+        ]
 
     mentions, in_exhibits = search()
     if any(mention.kind is TermKind.company for mention in (*mentions, *in_exhibits)):
         # Only now read the roll, which can be long: the match may be part of another member's name.
         mentions, in_exhibits = search(*_list_longer_names(get_roll(session, view.id), line))
     return MentionNotice(
-        _summarize(mention for mention in mentions if mention.is_certain),
-        _summarize(mention for mention in mentions if not mention.is_certain),
-        _summarize(in_exhibits),
-        _is_singled_out(session, view, line.member_id),
+        in_text=_summarize(mentions),
+        in_exhibits=_summarize(in_exhibits),
+        is_required=_is_singled_out(session, view, line.member_id),
     )
+
+
+def _find_in_text(session: Session, view: RoundView, index: TermIndex) -> list[Mention]:
+    """Return where the round's letter, apart from its exhibits, mentions a term of *index*."""
+    return _find(index, list_letter_texts(_load_text(session, view)))
+
+
+def _find(index: TermIndex, value: object, *, is_title: bool = False) -> list[Mention]:
+    return [
+        Mention(TermKind.work if one.term.is_title else TermKind.company, one.term.text, one.passage, True)
+        for one in index.find(value, is_title=is_title)
+    ]
 
 
 def mentions_offered_title(session: Session, view: RoundView, member_id: str) -> bool:
     """Return True if the text may mention a work for which the member offered evidence."""
     titles = _list_own_offered_titles(session, view, member_id)
-    return bool(titles and _search_text(session, view, Matcher(titles=titles)))
+    return bool(titles and _find_in_text(session, view, TermIndex(Term(title, True) for title in titles)))
 
 
 def _list_own_offered_titles(session: Session, view: RoundView, member_id: str) -> list[str]:
@@ -119,7 +155,7 @@ def _list_own_offered_titles(session: Session, view: RoundView, member_id: str) 
 
 
 def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -> tuple[NamedMember, ...]:
-    """Return the mentions in the text that would prevent the issue if nobody changed its answer."""
+    """Return the mentions in the text that the frozen search finds, and for which a consent is lacking."""
     if view.frozen_at is not None or not view.leads_to_letter:
         return ()
     roll = get_roll(session, view.id)
@@ -155,7 +191,28 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
         line = (names if mention.kind is TermKind.company else titles)[mention.term]
         answer = answers.get(line.member_id)
         has_answered = answer is not None and answer.vote_choice not in (None, VoteChoice.reserve)
-        results.setdefault((line.member_id, mention.kind), NamedMember(line.names, mention, has_answered))
+        results.setdefault(
+            (line.member_id, mention.kind), NamedMember(line.names, mention, has_answered, line.member_id)
+        )
+    return tuple(results.values())
+
+
+def list_broken_promises(session: Session, view: RoundView, at: datetime) -> tuple[NamedMember, ...]:
+    """Return the mentions in the text that no officer can keep (`portal.signoffs.disclosure.promises`)."""
+    is_pending = view.frozen_at is None and view.leads_to_letter
+    if not is_pending or not (promised_ids := list_promised_ids(session, view.campaign_id)):
+        return ()
+    is_frozen = uses_frozen_search(view.frame)
+    named = list_unconsented_mentions(session, view, at) if is_frozen else ()
+    results = {item.member_id: item for item in named if item.has_answered and item.member_id in promised_ids}
+    if "supplements" not in view.frame:
+        promised_ids -= tally.current_signoffs(session, view.id, at).keys() if is_frozen else set()
+        secret, public = list_terms(session, view.campaign_id)
+        owners = {term.text: key for term in secret for key in term.owner_ids & promised_ids}
+        index = TermIndex((term for term in secret if term.text in owners), public)
+        mentions = {owners[mention.term]: mention for mention in _find_in_text(session, view, index)}
+        for key, names in member_names(session, mentions).items():
+            results.setdefault(key, NamedMember(names, mentions[key], False, key))
     return tuple(results.values())
 
 
@@ -299,4 +356,4 @@ def _mentions_any(letter_json: str, names: tuple[str, ...], titles: tuple[str, .
 
 def _summarize(mentions: Iterable[Mention]) -> tuple[Mention, ...]:
     """Return the first few mentions with distinct passages."""
-    return tuple({mention.passage: mention for mention in mentions}.values())[:MAX_PASSAGES]
+    return tuple({(mention.kind, mention.passage): mention for mention in mentions}.values())[:MAX_PASSAGES]

@@ -32,6 +32,22 @@ def list_party_names(letter: Mapping[str, Any]) -> list[str]:
     return [name for party in parties for name in party["names"].values()]
 
 
+def list_letter_texts(letter: Mapping[str, Any]) -> list[Any]:
+    """Return the typed parts, other than exhibits, of a record or of a frame merged with a document."""
+    return [*map(letter.get, ("subject", "sections", "mandate", "delivery")), _get_addresses(letter)]
+
+
+def _get_addresses(letter: Mapping[str, Any]) -> dict[str, Any]:
+    addressee = letter["addressee"]
+    return {
+        "addressee": [addressee.get(key) for key in ("office", "person", "address")],
+        "recipients": addressee.get("recipients"),
+        "cc": addressee.get("cc"),
+        "contact": letter.get("contact"),
+        "published_list": [letter.get("published_list", {}).get(key) for key in ("name", "source")],
+    }
+
+
 def iter_letter_mentions(matcher: Matcher, letter: Mapping[str, Any]) -> Iterator[tuple[Place, Mention]]:
     """Yield the mentions outside the exhibits. *letter* is a record, or a frame merged with a document."""
     for language, sections in letter["sections"].items():
@@ -41,15 +57,7 @@ def iter_letter_mentions(matcher: Matcher, letter: Mapping[str, Any]) -> Iterato
     for part in ("subject", "mandate", "delivery"):
         for mention in matcher.find(letter.get(part)):
             yield Place(part), mention
-    addressee = letter["addressee"]
-    addresses = {
-        "addressee": [addressee.get(key) for key in ("office", "person", "address")],
-        "recipients": addressee.get("recipients"),
-        "cc": addressee.get("cc"),
-        "contact": letter.get("contact"),
-        "published_list": [letter.get("published_list", {}).get(key) for key in ("name", "source")],
-    }
-    for part, value in addresses.items():
+    for part, value in _get_addresses(letter).items():
         for mention in matcher.find(value):
             # Companies and works are often named after a district, a building or a person.
             is_ambiguous = mention.is_short or mention.kind is TermKind.work

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -28,6 +29,7 @@ from portal.core.permissions import Permission
 from portal.core.statements import is_statement
 from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.consents import fit_consents
+from portal.signoffs.disclosure.notices import MAX_PASSAGES
 from portal.signoffs.forms.printed_person import PrintedPersonFields
 from portal.signoffs.models import APPROVALS, CloseCode, Decision, RoundState, Visibility
 from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding, get_printed_person
@@ -99,6 +101,9 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     entry = HiddenField()
     company_name = HiddenField()
     earlier = HiddenField()  # See `portal.signoffs.answers.confirmation`.
+    passages = HiddenField()  # For these three, see `shown_passages`.
+    passages_if_unnamed = HiddenField()
+    passages_if_unlisted = HiddenField()
     seen_answer = HiddenField()  # See `submit_answer`.
     key = HiddenField()
     asks_list = HiddenField()  # Sent by the page's button, so released clients are not asked to choose.
@@ -169,6 +174,18 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     def approves(self) -> bool:
         """Whether the selected decision is an approval."""
         return self.decision.data in APPROVALS
+
+    @property
+    def shown_passages(self) -> list[str]:
+        """The digests of the passages that the page showed. It hides those about what is made public."""
+        is_named = self.naming.data == "public"
+        is_listed = is_named and self.listing.data not in {"addressee", "withheld"}
+        values = (
+            self.passages.data,
+            None if is_named else self.passages_if_unnamed.data,
+            None if is_listed else self.passages_if_unlisted.data,
+        )
+        return re.findall("sha256:[0-9a-f]{64}", " ".join(filter(None, values)))[:MAX_PASSAGES]
 
     @property
     def entered_latin_name(self) -> str | None:

@@ -13,7 +13,7 @@ from portal.core.permissions import Permission
 from portal.notifications.outbox import SendingProgress
 from portal.signoffs import service, tally
 from portal.signoffs.corrections.edits import UnappliedChanges, get_unapplied_changes
-from portal.signoffs.disclosure.notices import NamedMember, list_unconsented_mentions
+from portal.signoffs.disclosure.notices import NamedMember, list_broken_promises
 from portal.signoffs.dto import ReminderView, RoundView, SignoffView
 from portal.signoffs.requests.links import get_sending_progress
 from portal.signoffs.rounds import progress, reminders
@@ -74,7 +74,7 @@ def get_round_overview(
         reservations=tuple(answer for answer in answers.values() if answer.reservation),
         approvals=review_approvals(session, act, view=view),
         unapplied=get_unapplied_changes(session, act, view=view),
-        unconsented=list_unconsented_mentions(session, view, at),
+        unconsented=list_broken_promises(session, view, at),
         mailing=get_sending_progress(session, view.id),
         reminders=service.get_reminder_history(session, view.id),
         next_reminder=reminders.get_next_reminder_time(session, act, round_id=view.id)

@@ -145,6 +145,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
             asks_list=bool(form.asks_list.data) and form.works_choice.data != NO_LIST,
             key=form.key.data or "",
             entry=form.entry.data or "",
+            passages=form.shown_passages,
             company_name=form.company_name.data or "",
             latin_name=form.entered_latin_name,
             english_title=form.english_title.data or "",

@@ -11,12 +11,8 @@ from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.letters.issuance import preview
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition, Issue
-from portal.letters.preflight import disclosure
-from portal.letters.record.disclosure import Disclosure, Effect
-from portal.letters.record.schema import EditionKind
 from portal.letters.verification import service as verification
 from portal.signoffs import service as signoffs
-from portal.signoffs.disclosure.matcher import TermKind
 from portal.tasks import service as tasks
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
@@ -159,22 +155,11 @@ def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(scenar
 
 
 @pytest.mark.integration
-def test_preview_of_a_passed_vote_is_rejected_if_it_names_a_hidden_member(
-    scenario, installation, monkeypatch
-):
-    """The member may still consent while the vote is open. Once it has passed, the letter cannot be issued."""
+def test_preview_does_not_wait_for_the_officer_to_keep_a_passage(scenario, installation):
+    scenario.publish(change=lambda _code, text: f"{text}\n\nCompany 2, Inc. agrees.\n")
     scenario.open("2/3")
-    real = disclosure.find_disclosures
-    mention = Disclosure(EditionKind.public, "sections", TermKind.company, "X", "X", Effect.blocks, ())
-    monkeypatch.setattr(disclosure, "find_disclosures", lambda *_args, **_options: (mention,))
-    scenario.sign(0)
-    render_preview(scenario, installation)
-    scenario.sign(1)
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
-    with pytest.raises(Conflict, match="X has not agreed to be named"):
-        render_preview(scenario, installation)
-    monkeypatch.setattr(disclosure, "find_disclosures", real)
-    render_preview(scenario, installation)
+    scenario.carry(0, 1)
+    assert render_preview(scenario, installation).startswith(b"%PDF")
 
 
 @pytest.mark.integration

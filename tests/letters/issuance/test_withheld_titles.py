@@ -1,13 +1,10 @@
 """A title that its owner withheld stays out of the case's later letters, even if the owner does not sign."""
 
-from datetime import UTC, datetime
-
 import pytest
 
 from portal import db
 from portal.core.errors import Conflict
 from portal.letters import supplements
-from portal.letters.issuance.snapshot import reject_hidden_names
 from portal.letters.preflight.service import check_draft, check_round
 from portal.signoffs import service as signoffs
 from portal.signoffs.voiding.service import void_approval
@@ -15,7 +12,6 @@ from tests.application.small_app import client_of
 from tests.support.disclosure import HIDDEN, Campaign
 
 PUBLIC, WITHHELD = "Harbour Lights", "Starfall Odyssey"
-WARNING = "without the necessary consent"
 
 
 @pytest.fixture
@@ -84,21 +80,6 @@ def test_public_title_blocks_the_issue_once_its_owner_has_removed_its_name(case)
 
 
 @pytest.mark.integration
-def test_status_warns_during_signing_until_the_owner_of_a_withheld_title_consents(case):
-    draft_follow_up(case, PUBLIC)
-    case.open("1")
-    assert WARNING not in case.read(case.staff)
-    owner = case.scenario.signatories[case.scenario.member_ids[0]]
-    db.run(supplements.withdraw_name, owner, issue_id=case.letter.id)
-    page = case.read(case.staff)
-    assert (WARNING in page, page.count("has not signed yet:")) == (True, 1)
-    case.scenario.sign(0, consents=HIDDEN)
-    assert case.read(case.staff).count("answered without giving consent:") == 1
-    case.scenario.sign(0, at=datetime.now(UTC))
-    assert WARNING not in case.read(case.staff)
-
-
-@pytest.mark.integration
 def test_late_signer_that_withholds_a_title_in_the_text_is_voided_so_that_others_can_be_added(app):
     case = Campaign(app)
     scenario = case.scenario
@@ -109,17 +90,10 @@ def test_late_signer_that_withholds_a_title_in_the_text_is_voided_so_that_others
     scenario.sign(0)
     scenario.letter_id = db.run(supplements.start_supplement, case.staff, issue_id=case.issue().id)
     case.open("1")
-    assert "so this text cannot change" in case.read_as(1)
+    assert "This text will stay" in case.read_as(1)
     hidden = scenario.sign(1, consents=HIDDEN)
     scenario.sign(2)
-    page = case.read(case.staff)
-    assert "void its signature so that the others can be added" in page
-    assert "Edit draft" not in page
-    messages = list_messages(check_round, case, round_id=scenario.round.id)
-    assert "omit all or part of these exhibits: 5." in messages
-    assert "Any edition that withholds" not in messages
-    with pytest.raises(Conflict, match="Unless the company gives its consent, void its signature"):
-        reject_hidden_names(*case.build_record())
+    assert f"“{WITHHELD}” cannot be listed" in list_messages(check_round, case, round_id=scenario.round.id)
     assert client_of(app, case.staff).get(f"/drafts/{scenario.letter_id}/edit").status_code == 409
     db.run(
         void_approval, case.staff, round_id=scenario.round.id, signoff_id=hidden.signoff.id, reason="Asked"
@@ -142,7 +116,4 @@ def test_officer_is_told_of_an_exhibit_that_loses_the_work_of_a_company_that_did
     case.scenario.sign(0)
     db.run(signoffs.close_round, case.staff, round_id=case.scenario.round.id)
     messages = list_messages(check_round, case, round_id=case.scenario.round.id)
-    assert messages.count("mentions a name or work that no signatory has agreed to show") == 2
-    assert (
-        "Exhibit 5 mentions a name or work that no signatory has agreed to show, so the recipient" in messages
-    )
+    assert messages.count("Exhibit 5 may refer to Company 1, Inc. or its work, so both editions") == 1

@@ -1,0 +1,146 @@
+"""A signer or the officer decides about each passage that may reveal a company or a work."""
+
+from datetime import UTC, datetime
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+from werkzeug.datastructures import MultiDict
+
+from portal import db
+from portal.audit.models import LogEntry
+from portal.core import layouts
+from portal.core.errors import Conflict
+from portal.letters import supplements
+from portal.letters.issuance import snapshot
+from portal.letters.service import publish_issue
+from portal.signoffs import service as signoffs
+from portal.signoffs.forms.answers import SignoffForm
+from tests.support.audit.closing import _Audit
+from tests.support.audit.wishes import Wishes
+from tests.support.disclosure import HIDDEN, Campaign
+
+SENTENCE = "We thank Company 1, Inc. for its report."
+
+
+@pytest.fixture
+def case(app):
+    return Campaign(app)
+
+
+def read_passages(case, naming):
+    """Return the passages that the second company's signing page would send with this choice."""
+    inputs = lxml.html.fromstring(case.read_as(1)).xpath("//input[starts-with(@name, 'passages')]")
+    with case.app.test_request_context():
+        data = MultiDict({"naming": naming, **{field.name: field.value for field in inputs}})
+        return SignoffForm(data, meta={"csrf": False}).shown_passages
+
+
+def list_targets(case):
+    return [question.target for question in case.list_questions()]
+
+
+def test_officer_is_not_asked_about_a_passage_that_its_signer_was_shown(case):
+    case.add_sentence(SENTENCE)
+    case.vote()
+    assert case.list_questions()
+    assert read_passages(case, "public") == []
+    case.scenario.sign(1, consents=HIDDEN, passages=read_passages(case, "unnamed"))
+    assert case.list_questions() == []
+
+
+def test_keep_is_logged_and_covers_only_the_chosen_passages(case):
+    case.add_sentence("We cite Company 2 here.")
+    case.add_exhibit("Report by Company 2")
+    case.add_exhibit("Survey of Company 2 staff")
+    case.vote()
+    keep = [one.target for one in case.list_questions() if "Survey" not in one.message.render("en")]
+    for edition in case.issue(keep=keep).editions:
+        assert [word in str(edition.projection) for word in ("Report by", "Survey of")] == [True, False]
+    query = sa.select(LogEntry.kind)
+    assert "letters:passages:kept" in db.fetch(lambda session: session.scalars(query).all())
+
+
+def test_signer_details_are_omitted_unless_kept(case, monkeypatch):
+    signer = {"name": "Ann Lee", "title": {"en": "Adviser to Company 2"}, "date": "2026-01-01"}
+    monkeypatch.setattr(snapshot, "describe_signer", lambda *_args: signer)
+    case.vote()
+    assert "Ann Lee" not in case.project()
+    assert "Ann Lee" in str(case.issue(keep=list_targets(case)).editions[-1].projection)
+
+
+@pytest.mark.integration
+def test_officer_must_tick_keep_for_the_text(case):
+    case.add_sentence(SENTENCE)
+    case.vote()
+    db.run(signoffs.close_round, case.staff, round_id=case.scenario.round.id)
+    boxes = lxml.html.fromstring(case.read(case.scenario.officers[0])).xpath("//input[@name='keep']")
+    assert [box.get("value") for box in boxes] == list_targets(case)
+    assert {(box.checked, "required" in box.attrib) for box in boxes} == {(False, True)}
+
+
+@pytest.mark.parametrize("signs_again", [False, pytest.param(True, marks=pytest.mark.integration)])
+def test_earlier_promise_holds_until_the_signer_is_shown_the_passage(case, monkeypatch, signs_again):
+    monkeypatch.setattr(layouts, "CURRENT", 7)
+    case.add_sentence(SENTENCE)
+    case.vote()
+    assert "without the necessary consent" in case.read(case.staff)
+    if signs_again:
+        case.scenario.sign(1, consents=HIDDEN, passages=read_passages(case, "unnamed"))
+        assert case.reserve(keep=list_targets(case)).state == "reserved"
+    else:
+        with pytest.raises(Conflict, match="was promised"):
+            case.reserve(keep=list_targets(case))
+
+
+@pytest.mark.integration
+def test_earlier_promise_holds_on_a_follow_up_that_the_signer_misses(case, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(layouts, "CURRENT", 7)
+        case.vote()
+    case.issue()
+    case.add_exhibit("Report by Company 1")
+    case.draft_follow_up(SENTENCE)
+    case.open("1")
+    case.scenario.sign(0)
+    assert "without the necessary consent" in case.read(case.staff)
+    assert case.list_questions() == []
+    with pytest.raises(Conflict, match="was promised"):
+        case.reserve()
+
+
+@pytest.mark.integration
+def test_public_signatory_that_misses_a_follow_up_stays_public(case):
+    case.list_works(0, "Harbour Lights")
+    case.add_exhibit("Scene from “Harbour Lights”")
+    case.vote()
+    case.issue()
+    case.draft_follow_up("Our members include Company 0.")
+    case.open("1")
+    case.scenario.sign(2)
+    assert case.list_questions() == []
+    assert "Scene from" in case.project()
+
+
+@pytest.mark.integration
+def test_supplement_does_not_ask_again(case):
+    case.add_sentence(SENTENCE)
+    case.add_exhibit("Report by Company 1")
+    case.vote()
+    issue = case.issue(keep=list_targets(case))
+    case.scenario.letter_id = db.run(supplements.start_supplement, case.staff, issue_id=issue.id)
+    case.open("1")
+    case.scenario.sign(2)
+    assert case.list_questions() == []
+    assert "Report by" in case.project()
+
+
+@pytest.mark.integration
+def test_closing_audit_excuses_only_kept_passages(case):
+    start, wishes = datetime.min.replace(tzinfo=UTC), Wishes(kept_passages={SENTENCE})
+    wishes.choose("Company 0, Inc.", "public", at=start)
+    case.add_sentence(f"{SENTENCE} We cite Company 2 here.")
+    case.vote()
+    db.run(publish_issue, case.staff, issue_id=case.issue(keep=list_targets(case)).id)
+    faults = _Audit(case.app, wishes, start)._check_public_pages()
+    assert {fault.rpartition(" names ")[2] for fault in faults} == {"Company 2, Inc."}
