@@ -173,7 +173,7 @@ def countersign_and_issue(
         entries=entries,
     )
     if after != before.countersigning and after.state == "complete":
-        issue = _reserve(
+        return _reserve(
             session,
             act,
             before.letter_id,
@@ -183,8 +183,6 @@ def countersign_and_issue(
             accept_restored=accept_restored,
             keep=keep,
         )
-        campaigns.record_letter_issued(session, act, campaign_id=issue.campaign_id, reference=issue.reference)
-        return issue
     return find_letter_issue(session, before.letter_id)
 
 
@@ -262,6 +260,7 @@ def _reserve(
     )
     if kept := record["redacted"]["kept"]:  # Only the record has the digests, which could be guessed.
         log.append(session, act, "letters:passages:kept", issue_id, {"count": len(kept)})
+    campaigns.record_letter_issued(session, act, campaign_id=issue.campaign_id, reference=reference)
     return build_issue_view(session, issue)
 
 

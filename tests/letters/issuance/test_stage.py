@@ -1,0 +1,17 @@
+"""Issuing a letter ends a case's private outreach."""
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.letters.issuance.service import reserve_issue
+from tests.letters.world import open_test_installation
+
+
+def test_reserving_moves_to_the_letter_stage_and_the_move_may_be_repeated(database, make_scenario, tmp_path):
+    scenario = make_scenario(2)
+    staff, stage = scenario.staff, campaigns.Stage.letter
+    scenario.open("2")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    db.run(reserve_issue, staff, letter_id=scenario.letter_id, house=open_test_installation(tmp_path))
+    assert db.read(campaigns.get_campaign, staff, scenario.campaign_id).stage is stage
+    assert db.run(campaigns.move_stage, staff, campaign_id=scenario.campaign_id, stage=stage).stage is stage
