@@ -70,12 +70,12 @@ MENTION = st.sampled_from(COMPANIES).flatmap(
     lambda company: st.sampled_from(
         [
             company.english,
-            company.titles[0],
+            f"“{company.titles[0]}”",
             company.names["en"],
             company.english.upper(),
             widen(company.english),
             company.japanese,
-            company.titles[1].upper(),
+            f"“{company.titles[1].upper()}”",
         ]
     )
 )
