@@ -15,14 +15,14 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns.models import HiddenText
-from portal.campaigns.secrets import find_secrets
+from portal.campaigns.secrets import find_secrets, list_terms
 from portal.core.actor import Actor
 from portal.core.digest import digest_of, hash_token
 from portal.core.errors import PassageError, UnconfirmedPassagesError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.jobs.queue import enqueue_job
-from portal.lib.mentions import Mention
+from portal.lib.mentions import Mention, TermIndex
 from portal.members.service import roll_members
 
 PUBLIC: Final = "\0public"
@@ -107,10 +107,9 @@ def _name_decision(campaign_id: str, scope: str, digest: str) -> str:
 
 
 def find_secret_term(session: Session, campaign_id: str, value: Any) -> str | None:
-    """Return the first secret in a text or JSON *value* that will leave the case. Show it only to staff."""
-    return next(
-        (found.term.text for found in find_secrets(session, campaign_id, value, is_public=True)), None
-    )
+    """Return the first secret in a text or JSON *value*, even if the letter has it. Show it only to staff."""
+    mentions = TermIndex(*list_terms(session, campaign_id)).find(value)
+    return mentions[0].term.text if mentions else None
 
 
 def drop_unshareable(session: Session, campaign_id: str, text: str, reader_id: str) -> str:
