@@ -17,7 +17,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns.case_facts import LISTS, OFFERS, TEXTS, TITLES
-from portal.campaigns.choices import load_choices
+from portal.campaigns.choices import list_name_removals, load_choices
 from portal.campaigns.models import Campaign
 from portal.lib.mentions import Mention, Term, TermIndex
 from portal.lib.title_keys import fold
@@ -46,6 +46,11 @@ def find_secrets(
     texts = session.execute(sa.select(TEXTS).filter_by(campaign_id=campaign_id))
     letters = [row.document for row in texts if row.is_sealed or not is_public]
     mentions = _build_index(secret, public, json.dumps(letters)).find(value, is_title=is_title)
+    if is_public and (removed := list_name_removals(session, campaign_id)):
+        # A removed name leaves public texts even where they quote the letter.
+        names = (term for term in secret if not (term.is_title or term.owner_ids.isdisjoint(removed)))
+        index = TermIndex(names, (term for term in public if not term.is_title))
+        mentions = list(dict.fromkeys([*mentions, *index.find(value)]))
     own_ids = list_company_ids(session, reader_id) if reader_id else ()
     return [mention for mention in mentions if mention.term.owner_ids.isdisjoint(own_ids)]
 

@@ -27,7 +27,9 @@ from portal.members import service as members
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.worker import make_worker
+from tests.application.small_app import client_of
 from tests.conftest import make_actor
+from tests.correspondence.test_sharing import press as press_button
 from tests.members.conftest import make_basis, make_person
 from tests.signoffs.scenario import AT
 
@@ -209,7 +211,8 @@ def test_status_of_a_supplement_to_a_follow_up_has_the_subject_of_the_follow_up(
     assert db.read(get_round_status_page, scenario.staff, scenario.open("1").id, TODAY).title == subject
 
 
-def test_name_removed_since_a_demand_cited_it_is_omitted(issued):
+def test_name_removed_since_a_demand_cited_it_is_omitted_unless_staff_keep_it(app_and_letter):
+    app, issued = app_and_letter
     blocks = [
         Block("", BlockKind.demand, "Write to **Company 0, Inc.** about:", 1),
         Block("", BlockKind.item, "its films", 1, level=1, style="(a)"),
@@ -229,6 +232,10 @@ def test_name_removed_since_a_demand_cited_it_is_omitted(issued):
     issued.run(supplements.withdraw_name, issued.member(0))
     for purpose in ("regulator", "statement"):
         assert "Company 0" not in read_draft(issued, purpose=purpose)
+    staff = client_of(app, scenario.staff)
+    draft = staff.get(f"/issues/{issued.letter.id}/prepared/regulator")
+    press_button(staff, press_button(staff, draft, "Check omitted passages"), "Keep and continue")
+    assert "Write to Company 0" in read_draft(issued, purpose="regulator")
 
 
 def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued):

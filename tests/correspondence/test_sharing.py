@@ -13,6 +13,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.api.auth.tokens import create_token
+from portal.api.rest.scopes import Scope
 from portal.audit.models import LogEntry
 from portal.campaigns.sharing import MENTIONS_JOB
 from portal.core.actor import system_actor
@@ -43,6 +45,7 @@ from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.register.test_readers import list_mail
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
+from tests.support.disclosure import Campaign
 
 FILE = Attachment("reply.pdf", digest_bytes(b"reply"))
 
@@ -369,3 +372,32 @@ def test_staff_can_hide_a_revision_note_and_a_bundled_exhibit_with_a_removed_nam
         issued.run(supplements.withdraw_name, issued.member(2))
         hide_texts(issued)
         assert find_shared() == (False, False)
+
+
+@pytest.mark.integration
+def test_api_client_keeps_a_passage_with_a_header(tmp_path, database):
+    with small_app(tmp_path, database) as app:
+        case = Campaign(app)
+        case.vote()
+        token = db.run(
+            create_token, case.staff, name="CRM", valid_for=timedelta(days=1), scopes=[Scope.rounds_write]
+        )
+        path, headers = (
+            f"/api/v1/rounds/{case.scenario.round.id}/cancel",
+            {"Authorization": f"Bearer {token.secret}"},
+        )
+        cancel = partial(app.test_client().post, path, json={"reason": "Company 1, Inc. objects."})
+        (problem,) = cancel(headers=headers).json["problems"]
+        assert cancel(headers=headers | {"Keep-Passages": problem["keep"]}).status_code == 200
+
+
+@pytest.mark.integration
+def test_omitted_exhibits_are_hidden_alike_for_unnamed_and_silent_companies(tmp_path, database):
+    with small_app(tmp_path, database) as app:
+        case = Campaign(app)
+        for number in range(3):
+            case.add_exhibit(f"A film by Company {number}, Inc.")
+        case.vote()
+        case.issue()
+        shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
+        assert shown[-1].title["en"] == "A film by Company 0, Inc."

@@ -118,7 +118,7 @@ def test_notice_is_recorded_once_and_cannot_name_a_hidden_member(issued):
     add_notice = supplements.add_notice
     with pytest.raises(Conflict, match="no withdrawals to record"):
         issued.run(add_notice, kind="withdrawal", text={})
-    for text in ({"en": " "}, {"en": "Company 1, Inc. erred."}, {"ja": "株式会社第4社"}, {"en": "x" * 2001}):
+    for text in ({"en": " "}, {"en": "Company 1, Inc. erred."}, {"ja": "株式会社第1社"}, {"en": "x" * 2001}):
         with pytest.raises(ValidationError):
             issued.run(add_notice, kind="correction", text=text)
     valid_text = {"en": "Company 0, Inc. is spelt with 100 % capitals."}
