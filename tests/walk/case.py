@@ -74,6 +74,9 @@ class CaseActors(Actors):
 
         yield from self._manage(goals.RECORD_DELIVERY, letter, slip="slip.txt")
         summary = f"They will talk only to {discreet}, about {get_work_title(discreet)}."
+        question = yield from self._manage(goals.RECORD_REPLY, letter, file="private.txt", summary=summary)
+        yield from self._follow(question, "Do not share")
+        summary = "They are willing to talk."
         tab = yield from self._manage(
             goals.RECORD_REPLY, letter, file="reply.txt", summary=summary, demand_1="met", demand_2="refused"
         )
