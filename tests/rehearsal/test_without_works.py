@@ -135,3 +135,15 @@ def test_a_letter_that_cannot_be_imported_stops_the_rehearsal(tmp_path):
         True,
         False,
     )
+
+
+@pytest.mark.usefixtures("verify_in_process")
+@pytest.mark.integration
+def test_rehearsal_prints_the_officers_question_and_continues(tmp_path):
+    members = "Company,Name,Email\nAoba Ltd,Ann Lee,ann@aoba.example\nGinga Ltd,Gen Sato,gen@ginga.example\n"
+    (tmp_path / "members.csv").write_text(members)
+    (tmp_path / "draft.md").write_text("# Towpaths\n\nWe cite Ginga Ltd here.")
+    arguments = [tmp_path / "members.csv", "-", tmp_path / "out", "--letter", tmp_path / "draft.md"]
+    result = CliRunner().invoke(rehearse, [*map(str, arguments), "--approve", "1", "--quorum", "1"])
+    assert result.exit_code == 0, result.output
+    assert "whether to keep this. Ginga Ltd has not agreed" in result.output
