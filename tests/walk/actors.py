@@ -144,7 +144,7 @@ class Actors:
         self._filler.presets = {}
         weights: dict[Goal, float] = dict(goals.WEIGHTS["answered" if is_answered else self._stage])
         if self._agenda.get(self._stage):  # These could end the stage before its agenda is done.
-            weights |= {goals.WAIT: 0, goals.CLOSE: 0}
+            weights |= {goals.WAIT: 0, goals.CLOSE: 0, goals.PUBLISH: 0, goals.WITHDRAW_LETTER: 0}
         self._visits[self._stage] += 1
         weights[next(iter(weights))] *= 1 + self._visits[self._stage] / 15
         for goal in goals.DISRUPTIVE & weights.keys():

@@ -162,7 +162,7 @@ SIGN_ON_AGENDA: dict[str, tuple[Goal, ...]] = {
         OPEN_LINK, ASK, ACCEPT_REQUEST, ASK, REJECT_REQUEST, ASK, CHANGE, SUPPORT_AGAIN, ASK_AS_MEMBER,
         ACCEPT_FOR_MEMBER, ASK, ACCEPT_REQUEST, WITHDRAW_SUPPORT, ASK,
     ),
-    "issued": (ASK, ACCEPT_REQUEST, ADD_SUPPORTERS),
+    "issued": (OPEN_LINK, ASK, ACCEPT_REQUEST, ADD_SUPPORTERS),
 }  # fmt: skip
 """What a walk with a sign-on link sets out to do in each stage, in this order, between the other goals.
 
