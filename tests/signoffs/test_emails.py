@@ -111,7 +111,7 @@ def test_rejected_signoff_queues_no_email(scenario):
 
     before = count()
     with pytest.raises(ValidationError):
-        scenario.sign(0, "decline")
+        scenario.sign(0, "approve_with_reservation")  # The reservation is missing.
     assert count() == before
 
 

@@ -73,7 +73,7 @@ def test_extension_keeps_signatures(short, is_worker_late):
     assert not db.run(closing.close_round_if_due, system_actor(DEADLINE), short.round.id).is_paused
     short.sign(1, at=NEXT_DAY)
     assert run_jobs(NEW_DEADLINE - DAY) == set()
-    assert run_jobs(NEW_DEADLINE) == {"carried", "countersign"}
+    assert run_jobs(NEW_DEADLINE) == {"countersign"}
 
 
 def test_paused_round_takes_withdrawals_but_no_answers(short):
