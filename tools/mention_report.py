@@ -38,7 +38,7 @@ def main() -> None:
     data = {path: json.loads(path.read_bytes()) for path in (args.names, args.titles, *args.texts)}
     separator, quoted = ("の", "『{}』") if args.japanese else (" ", "“{}”")
     rng = random.Random(1)
-    results = defaultdict(list)
+    results: dict[str, list[bool]] = defaultdict(list)
 
     def draw(path: Path, count: int) -> list[str]:
         return rng.sample(data[path], min(count, len(data[path])))

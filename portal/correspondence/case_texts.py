@@ -1,7 +1,4 @@
-"""List every text that staff typed for others in a case. The caller checks access.
-
-The texts belong to many features, so this module reads their models directly.
-"""
+"""List every text that staff typed for others in a case. The caller checks access."""
 
 from __future__ import annotations
 
@@ -11,17 +8,16 @@ from dataclasses import dataclass
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns.models import Campaign
+from portal.campaigns.service import load_campaign
 from portal.campaigns.sharing import list_strings
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.correspondence.models import Delivery, Inquiry, Response
-from portal.drafting.models import Comment, Letter, Proposal, Revision
+from portal.drafting.shared_texts import list_draft_notes
 from portal.evidence.service import load_exhibits, map_exhibit_texts
-from portal.letters.models import Issue, Notice, PressStatement
-from portal.signoffs.models import DeadlineChange, Round
-from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds.case_queries import list_frames
+from portal.letters.register.case_names import list_sealed_ids
+from portal.letters.register.published_texts import list_press_lines, list_register_texts
+from portal.signoffs.rounds.case_queries import list_frames, list_round_notes
 
 
 @dataclass(frozen=True)
@@ -54,12 +50,12 @@ def list_case_texts(session: Session, campaign_id: str) -> list[CaseText]:
 
 
 def _iter_entries(session: Session, campaign_id: str) -> Iterator[CaseText]:
-    in_case = Issue.campaign_id == campaign_id
-    responses = sa.select(Response).join(Issue).where(in_case, Response.void_reason.is_(None))
+    issue_ids = list_sealed_ids(session, campaign_id)
+    responses = sa.select(Response).where(Response.issue_id.in_(issue_ids), Response.void_reason.is_(None))
     for reply in session.scalars(responses.order_by(Response.id)):
         content = "\n".join(list_strings([reply.from_text, reply.summary, reply.file_name]))
         yield CaseText(msg("Response"), reply.id, content, edit_issue_id=reply.issue_id)
-    deliveries = sa.select(Delivery).join(Issue).where(in_case, Delivery.void_reason.is_(None))
+    deliveries = sa.select(Delivery).where(Delivery.issue_id.in_(issue_ids), Delivery.void_reason.is_(None))
     for sent in session.scalars(deliveries.where(Delivery.is_copy.is_not(True)).order_by(Delivery.id)):
         content = "\n".join(list_strings([sent.to_text, sent.tracking, sent.slip_name, sent.proof_name]))
         yield CaseText(msg("Delivery"), sent.id, content)
@@ -68,17 +64,11 @@ def _iter_entries(session: Session, campaign_id: str) -> Iterator[CaseText]:
 
 
 def _iter_notes(session: Session, campaign_id: str) -> Iterator[CaseText]:
-    shared_by_staff = Comment.member_id.is_(None), Comment.sharing == "shared", Comment.withdrawn_at.is_(None)
-    for label, query in (
-        (msg("Summary"), sa.select(Campaign.summary).join(Letter)),
-        (msg("Changes and reasons"), sa.select(Revision.note).join(Letter)),
-        (msg("Comment"), sa.select(Comment.text).join(Letter).where(*shared_by_staff)),
-        (msg("Answer"), sa.select(Proposal.answer).join(Letter)),
-        (msg("Message"), sa.select(SignatureRequest.message).join(Letter)),
-        (msg("Reason"), sa.select(Round.close_reason).join(Letter)),
-        (msg("Reason"), sa.select(DeadlineChange.reason).join(Round).join(Letter)),
+    for label, values in (
+        (msg("Summary"), load_campaign(session, campaign_id).summary),
+        *list_draft_notes(session, campaign_id),
+        *list_round_notes(session, campaign_id),
     ):
-        values = list(session.scalars(query.where(Letter.campaign_id == campaign_id)))
         yield from (CaseText(label, text, text) for text in sorted(set(list_strings(values))))
 
 
@@ -94,10 +84,7 @@ def _iter_exhibits(session: Session, campaign_id: str) -> Iterator[CaseText]:
 
 
 def _iter_public_texts(session: Session, campaign_id: str) -> Iterator[CaseText]:
-    in_case = Issue.campaign_id == campaign_id
-    for press in session.scalars(sa.select(PressStatement).join(Issue).where(in_case)):
-        for line in "\n".join(press.texts.values()).splitlines():
-            yield CaseText(msg("Press statement"), line, line, is_public=True, press_issue_id=press.issue_id)
-    rows = session.execute(sa.select(Issue.end_reason, Notice.text).outerjoin(Notice).where(in_case))
-    for text in list_strings([*map(tuple, rows)]):
+    for issue_id, line in list_press_lines(session, campaign_id):
+        yield CaseText(msg("Press statement"), line, line, is_public=True, press_issue_id=issue_id)
+    for text in list_strings(list_register_texts(session, campaign_id)):
         yield CaseText(msg("Public page"), text, text, is_public=True)

@@ -66,7 +66,7 @@ def void_entry(session: Session, act: Actor, *, campaign_id: str, entry_id: str,
     )
 
 
-def record_response(session: Session, act: Actor, *, replaces: str | None, **values: Any) -> ResponseView:
+def record_response(session: Session, act: Actor, /, *, replaces: str | None, **values: Any) -> ResponseView:
     """Call `service.record_response`, and void the earlier version that it *replaces*, if any."""
     if replaces:
         campaign_id = service.get_correspondence_issue(session, act, issue_id=values["issue_id"]).campaign_id
