@@ -51,6 +51,8 @@ class CheckedCampaign(RuleBasedStateMachine):
         """The current letter's latest round."""
         self.sealed: dict[str, oracle.Vote] = {}
         """The round of each sealed letter as it was when the letter was numbered, by issue ID."""
+        self.harmless_notices: set[str] = set()
+        """Public texts that staff wrote about a company that had not withheld its name."""
         self.stage = "none"
         """The result of `get_stage` after the latest step."""
         self.checked_log_size = 0
@@ -213,4 +215,7 @@ class CheckedCampaign(RuleBasedStateMachine):
             for other in self.sealed.values()
             for word in (*other.get_listed("public"), *other.get_public_names())
         }
-        oracle.check_nothing_withheld(vote, "public", db.read(read, self.staff), public)
+        outputs = db.read(read, self.staff)
+        for notice in self.harmless_notices:
+            outputs = {name: text.replace(repr(notice), "") for name, text in outputs.items()}
+        oracle.check_nothing_withheld(vote, "public", outputs, public)

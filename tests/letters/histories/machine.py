@@ -114,6 +114,8 @@ class LetterMachine(CheckedCampaign):
         self.exhibit_ids: list[str] = []
         self.merged: dict[int, int] = {}
         """The surviving company of each merged one."""
+        self.naming = dict.fromkeys(range(len(COMPANIES)), "silent")
+        """Each company's last choice of naming, in any vote."""
         self.is_supplement = False
         self.matches: dict[tuple[int, str], bool] | None = None
         """The latest check's matches by company and title. True means by identifier."""
@@ -434,6 +436,7 @@ class LetterMachine(CheckedCampaign):
         if accepted:
             self.vote.approvals.pop(who, None)
             if decision == "approve":
+                self.naming[who] = naming
                 # A merge returns the survivor's list, and a returned list is not signed for.
                 is_returned = self.get_submission(who).state == "returned"
                 self.vote.approvals[who] = oracle.Approval(
@@ -566,6 +569,9 @@ class LetterMachine(CheckedCampaign):
     def annotate(self, mention: str, withdraw: bool) -> None:
         """Add a public correction to the latest sealed letter, or withdraw it with a public reason."""
         issue_id, text = list(self.sealed)[-1], f"The passage about {mention} was wrong."
+        not_secret = {who for who, naming in self.naming.items() if naming in {"silent", "public"}}
+        if any(oracle.fold(name) in oracle.fold(mention) for name in oracle.get_names(not_secret)):
+            self.harmless_notices.add(text)
         if withdraw:
             self.attempt(letters.withdraw_issue, self.staff, issue_id=issue_id, reason=text)
         else:
