@@ -51,7 +51,7 @@ def load_choices(
             key for (own,) in _query_ids(session, campaign_id) for key in (own, merged.get(own, own))
         }
     related = defaultdict(list)
-    signers_requests = _query_signers_requests(session, campaign_id, tuple(member_ids))
+    signers_requests = _query_signers_requests(session, campaign_id, tuple(sorted(member_ids)))
     for owner_id, row in (*((row.owner_id, row) for row in signers_requests), *requests):
         related[owner_id].append(row)
     other_ids = {row.member_id for rows in related.values() for row in rows if row.member_id}
@@ -108,7 +108,7 @@ def _combine(choices: Sequence[_Choice]) -> _Choice | None:
 
 def _load_histories(session: Session, campaign_id: str, ids: Iterable[str]) -> dict[str, list[_Choice]]:
     """Return the choices of each record. A duplicate's last choice takes effect when it is merged."""
-    all_ids, merges = list(ids), list[sa.Row[Any]]()
+    all_ids, merges = sorted(ids), list[sa.Row[Any]]()
     pending = tuple(all_ids)
     while found := _query_merges(session, pending):
         merges += found
