@@ -192,9 +192,9 @@ def test_queries_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, m
             db.run(letters.withdraw_issue, scenario.staff, issue_id=issue.id, reason="Sent in error")
         return issuing.statements, bundling.statements, withdrawing.statements
 
-    few, many = count_statements(2), count_statements(40)
-    # The log needs a statement more or fewer depending on its size, and each supplement adds a few.
-    assert all(more - fewer < 20 for fewer, more in zip(few, many, strict=True)), (few, many)
+    # Each supplement adds statements, so compare a large one with the mean of the small ones around it.
+    for before, many, after in zip(*map(count_statements, (2, 40, 3)), strict=True):
+        assert many - (before + after) / 2 < 10  # The log's statements vary a little with its size.
 
 
 def test_cover_note_reports_a_supporters_withdrawal():
