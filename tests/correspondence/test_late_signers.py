@@ -355,10 +355,12 @@ def test_issued_page_does_not_invite_a_company_without_works_to_sign(issued):
     add_signers(issued, f"Quay Books, Lee Park, {NEWCOMER}")
     client = client_with(issued.app, start_code_session(read_token(NEWCOMER)))
     path = f"/rounds/{issued.scenario.round.id}/sign"
-    assert "You can still sign" in client.get(path).text
+    assert "Your works, one title per line" in client.get(path).text
     issued.scenario.sign(2, consents=PUBLIC)
     countersign_and_add(issued)
-    assert "You have not submitted a works list.</p>" in client.get(path).text
+    html = client.get(path).text
+    assert "You have not submitted a works list.</p>" in html
+    assert "Your works, one title per line" not in html
 
 
 @pytest.mark.integration
