@@ -18,7 +18,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns.case_facts import LISTS, OFFERS, TEXTS, TITLES
 from portal.campaigns.choices import list_name_removals, load_choices
-from portal.campaigns.models import Campaign
+from portal.campaigns.models import Campaign, Participation
 from portal.lib.mentions import Mention, Term, TermIndex
 from portal.lib.title_keys import fold
 from portal.members import service as members
@@ -34,13 +34,15 @@ def find_secrets(
     reader_id: str | None = None,
     is_public: bool = False,
     is_title: bool = False,
+    is_exhibit: bool = False,
 ) -> list[Mention]:
     """Return the passages of a string or JSON *value* that may reveal a secret.
 
     *reader_id* is the only company that will read it, if any. A text may repeat the titles and sentences of
-    the letters that were sent for signature or, if it *is_public*, sealed. See also `TermIndex.find`.
+    the letters that were sent for signature or, if it *is_public*, sealed. See also `TermIndex.find` and
+    `list_terms`.
     """
-    secret, public = list_terms(session, campaign_id) if value else ((), ())
+    secret, public = list_terms(session, campaign_id, is_exhibit=is_exhibit) if value else ((), ())
     if not secret:
         return []
     texts = session.execute(sa.select(TEXTS).filter_by(campaign_id=campaign_id))
@@ -61,18 +63,24 @@ def _build_index(secret: tuple[Term, ...], public: tuple[Term, ...], letters_jso
 
 
 def list_terms(
-    session: Session, campaign_id: str, *, edition: str = "public"
+    session: Session, campaign_id: str, *, edition: str = "public", is_exhibit: bool = False
 ) -> tuple[tuple[Term, ...], tuple[Term, ...]]:
     """Return the terms that are secret from the readers of *edition*, and those agreed to be shown to them.
 
     The name of a company that has made no choice is in neither. A title that one company withholds is secret
     even if another lists it, because it may be a joint work.
+
+    For a text that *is_exhibit*, an invited company that has made no choice counts as unnamed. Otherwise,
+    hiding the exhibit would show that the company had signed.
     """
     allowed = frozenset({"public", edition})
     choices, merged = load_choices(session, campaign_id), map_merged_ids(session)
     choices |= {key: choices[into_id] for key, into_id in merged.items() if into_id in choices}
     is_named = {key: choice["naming"] in allowed for key, choice in choices.items() if "naming" in choice}
-    is_listed = {
+    if is_exhibit:
+        invited = session.scalars(sa.select(Participation.member_id).filter_by(campaign_id=campaign_id))
+        is_named = dict.fromkeys(invited, False) | is_named
+    is_listed = is_named | {
         key: is_named.get(key, True) and choice.get("listing", "public") in allowed
         for key, choice in choices.items()
     }

@@ -128,9 +128,11 @@ def is_publishable(session: Session, campaign_id: str, value: Any) -> bool:
     )
 
 
-def hide_if_secret(session: Session, campaign_id: str, key: str, text: str) -> bool:
+def hide_if_secret(
+    session: Session, campaign_id: str, key: str, text: str, *, is_exhibit: bool = False
+) -> bool:
     """Hide *key*, and return True, if *text* has a passage that staff have not kept."""
-    found = find_secrets(session, campaign_id, text)
+    found = find_secrets(session, campaign_id, text, is_exhibit=is_exhibit)
     owners = [one.term.owner_ids for one in found if not _was_kept(session, campaign_id, text, one)]
     if owners:
         hide(session, campaign_id, key, frozenset[str]().union(*owners))

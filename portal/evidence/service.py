@@ -226,13 +226,13 @@ def _hide_new_secrets(session: Session, row: Exhibit, texts: Mapping[str, Any]) 
     """Until a letter is issued, an exhibit belongs to the draft, which all signers share."""
     if not _to_view(row).offered_by and has_issued_letter(session, row.campaign_id):
         for key, text in map_exhibit_texts(texts).items():
-            hide_if_secret(session, row.campaign_id, key, text)
+            hide_if_secret(session, row.campaign_id, key, text, is_exhibit=True)
 
 
 def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, public: Any) -> None:
     """Hide staff's descriptions that have a secret, unless the *public* edition's exhibits show them.
 
-    Also hide what it omits of the record's *frozen* exhibits. That covers the companies that did not sign,
+    Also hide what it omits of the record's *frozen* exhibits. Both cover the companies that did not sign,
     so members cannot tell them from the unnamed signers.
     """
     shown, exhibits = set(list_strings(public)), load_exhibits(session, campaign_id)
@@ -240,7 +240,11 @@ def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, publi
     unhide(session, campaign_id, public)
     for exhibit in (one for one in (*frozen, *map(vars, exhibits)) if one["number"] not in offered):
         omitted = {key: text for key, text in map_exhibit_texts(exhibit).items() if key not in shown}
-        hidden = [key for key, text in omitted.items() if hide_if_secret(session, campaign_id, key, text)]
+        hidden = [
+            key
+            for key, text in omitted.items()
+            if hide_if_secret(session, campaign_id, key, text, is_exhibit=True)
+        ]
         if omitted and not hidden and exhibit in frozen and not exhibit.get("addressee_only"):
             hide(session, campaign_id, next(iter(omitted)))
 

@@ -392,12 +392,28 @@ def test_api_client_keeps_a_passage_with_a_header(tmp_path, database):
 
 
 @pytest.mark.integration
-def test_omitted_exhibits_are_hidden_alike_for_unnamed_and_silent_companies(tmp_path, database):
+@pytest.mark.parametrize("kind", ["printed", "recipient only", "added later"])
+def test_exhibits_are_hidden_alike_for_unnamed_and_silent_companies(tmp_path, database, kind):
     with small_app(tmp_path, database) as app:
         case = Campaign(app)
-        for number in range(3):
-            case.add_exhibit(f"A film by Company {number}, Inc.")
+        case.list_works(2, "Harbour Lights")
+
+        def add_exhibits():
+            for title in (*(f"A film by Company {n}, Inc." for n in range(3)), "From “Harbour Lights”"):
+                case.add_exhibit(title)
+                added = db.fetch(evidence.load_exhibits, case.scenario.campaign_id)[-1]
+                db.run(
+                    evidence.edit_exhibit,
+                    case.staff,
+                    exhibit_id=added.id,
+                    addressee_only=kind == "recipient only",
+                )
+
+        if kind != "added later":
+            add_exhibits()
         case.vote()
         case.issue()
+        if kind == "added later":
+            add_exhibits()
         shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
         assert shown[-1].title["en"] == "A film by Company 0, Inc."
