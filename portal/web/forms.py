@@ -267,6 +267,7 @@ class StepUpForm(Form):
 
     def _prove_with_emailed_code(self, act: Actor) -> Actor:
         """Accept a recent code, verify the submitted one, or email one and ask for it."""
+        self.code.label.text = _l("Six-digit code")  # The error summary shows it.
         if recent_proof := self._find_recent_proof(act):
             return replace(act, proof=recent_proof)
         return self._verify(act, {"code": self.code.data or ""})

@@ -21,6 +21,7 @@ from portal.signoffs.requests import mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.scope import _DISPUTE_ENDPOINTS
 from portal.signoffs.requests.tokens import create_links
+from portal.web.forms import StepUpForm
 from tests.application.small_app import client_of, submit
 from tests.letters.register.issued import is_accessible, issue_open_vote
 from tests.signoffs.requests.helpers import (
@@ -130,6 +131,12 @@ def test_access_matrix_of_personal_links(dispute):
     configure(assurance="strict")
     assert index not in dispute.open_link("signer", signer)
     assert not any(is_accessible(signer, path) for path in paths)
+
+
+def test_error_summary_does_not_call_an_emailed_code_an_authenticator_code(dispute, monkeypatch):
+    monkeypatch.setattr(StepUpForm, "_find_recent_proof", lambda *_args: None)
+    page = submit(dispute.enter("signer"), f"/issues/{dispute.issued.issue.id}/name", code="000000")
+    assert lxml.html.fromstring(page.text).xpath("//a[@href='#code']/text()") == ["Six-digit code"]
 
 
 def test_access_matrix_of_offered_evidence(dispute, monkeypatch):
