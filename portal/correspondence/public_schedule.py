@@ -24,8 +24,10 @@ from portal.letters.record import schedule
 from portal.letters.record.redaction import get_localized_name, list_member_names
 from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
 from portal.letters.register import case_names
+from portal.lib.mentions import Term, TermIndex
 from portal.lib.storage.store import FileStore
 from portal.signoffs.disclosure.matcher import Matcher
+from portal.signoffs.disclosure.promises import uses_frozen_search
 
 _MAX_UNCACHED_WORKS: Final = 1_000
 """A shorter schedule is parsed on every request, so that it never evicts a long one from the cache."""
@@ -45,6 +47,7 @@ class _Source(NamedTuple):
     excluded: frozenset[str]
     works: int
     removed_names: frozenset[str] = frozenset()
+    has_frozen_search: bool = True
 
 
 @dataclass(frozen=True)
@@ -104,11 +107,20 @@ def _describe_source(page: PublicLetterPage, removed_names: frozenset[str]) -> _
     excluded = frozenset(get_localized_name(signatory["names"], "en") for signatory in removed)
     names = removed_names.union(name for signatory in removed for name in list_member_names(signatory))
     is_escaped = schedule.is_schedule_escaped(record)
-    return _Source(page.edition.schedule_digest, is_escaped, excluded, record["schedule"]["works"], names)
+    return _Source(
+        page.edition.schedule_digest,
+        is_escaped,
+        excluded,
+        record["schedule"]["works"],
+        names,
+        uses_frozen_search(record),
+    )
 
 
 def _read_sources(files: FileStore, sources: tuple[_Source, ...]) -> PublicSchedule:
-    find_removed = cache(Matcher(name for source in sources for name in source.removed_names).find)
+    names = [name for source in sources for name in source.removed_names]
+    index = Matcher(names) if any(one.has_frozen_search for one in sources) else TermIndex(map(Term, names))
+    find_removed = cache(lambda creator: bool(index.find(creator)))
     rows = (
         row._replace(creators=tuple(filterfalse(find_removed, row.creators))) if row.creators else row
         for source in sources

@@ -306,8 +306,10 @@ def build_unsent_record(
     """Return a draft record of a letter that has no round yet, by default without signatories or works."""
     letter = _build_letter_content(act, planned, None, house, members.get_time_zone(session, house.settings))
     full = records.build_full_record(letter, signatories, listed, salt=secrets.token_hex(32))
-    withheld = _add_withheld_earlier(session, full, planned)
-    return _with_aliases(session, full, withheld)
+    if uses_frozen_search(full):
+        return _with_aliases(session, full, _add_withheld_earlier(session, full, planned))
+    # Staff see everything. What to omit depends on the answers, and on what the officer keeps.
+    return {**full, "redacted": {"creators": {edition.value: [] for edition in records.EditionKind}}}
 
 
 def add_reference(draft: Mapping[str, Any], reference: str, house: Installation) -> dict[str, Any]:

@@ -10,7 +10,6 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
-from portal.evidence.offers import list_offered_titles
 from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
 from portal.letters.preflight import layout
@@ -68,10 +67,7 @@ def build_planned_record(
     listed = _collect_works(session, lines) if frame.has_schedule(planned.frame) else []
     frozen = build_planned_snapshot(planned, is_approved=True)
     signatories = snapshot.build_expected_signatories(lines, planned.frame, planned.document.languages)
-    full = snapshot.build_unsent_record(session, act, frozen, house, signatories, listed)
-    if offered := list_offered_titles(session, frozen.campaign_id):  # Their companies may sign unnamed.
-        full.setdefault("redacted", {})["titles"] = sorted(offered)
-    return full, listed
+    return snapshot.build_unsent_record(session, act, frozen, house, signatories, listed), listed
 
 
 def _collect_works(session: Session, lines: Sequence[RollLine]) -> list[records.ScheduledWork]:

@@ -231,7 +231,7 @@ def project_record(
     listed = filter_edition_works(edition, signatories, works)
     if _has_recorded_omissions(full):
         listed = _remove_creators(set(full["redacted"]["creators"][edition]), listed)
-    else:
+    elif listed:
         listed = omit_hidden_creators(full, edition, listed)
     if listed != list(works):
         schedule = build_csv(listed)
