@@ -29,7 +29,9 @@ _TOKEN: Final = re.compile(rf"[{_UNSPACED}]|[^\W_{_UNSPACED}]+|&")
 _INVISIBLE: Final = re.compile("[*]{2}|[\u00ad\u200b-\u200f\u2060\ufe00-\ufe0f\ufeff\U000e0100-\U000e01ef]")
 _OPENING_QUOTE: Final = re.compile(r"([\"'*][^\w\s]*|[“‘„«「『《〈【]\W*)$")
 _CLOSING_QUOTE: Final = re.compile(r"([^\w\s]*[\"'*“]|\W*[”’»」』》〉】])(?![a-z])")
-_SENTENCE_BREAK: Final = re.compile(r"(?<=[.!?])\s+(?=[A-Z]|$)|(?<=。)(?![」』])|\n")
+_SENTENCE_BREAK: Final = re.compile(
+    r"(?<!\bv\.)(?<!\b(?:vs|Mr|Ms|Dr)\.)(?<=[.!?])\s+(?=[A-Z]|$)|(?<=。)(?![」』])|\n"
+)
 _STRUCTURAL_KEYS: Final = frozenset({"id", "kind", "type", "style", "align", "digest", "version"})
 _MAX_CONTEXT: Final = 160
 _DISTINCTIVE_LENGTH: Final = 13

@@ -62,3 +62,9 @@ def test_digest_depends_only_on_the_sentence():
     texts = ("Hello. Next sued. Goodbye.", "Next sued.", "Next signed.")
     first, same, other = (TermIndex(TERMS).find(text)[0].digest for text in texts)
     assert first == same != other
+
+
+@pytest.mark.parametrize("sentence", ["See Aoba Animation v. Model Corp.", "See Dr. Roe v. Aoba Animation."])
+def test_passage_includes_both_parties_to_a_lawsuit(sentence):
+    (mention,) = TermIndex(TERMS).find(f"We met in Kyiv. {sentence} It is pending.")
+    assert mention.passage == sentence

@@ -26,7 +26,7 @@ from portal.signoffs.disclosure.promises import uses_frozen_search, was_shown
 from portal.signoffs.dto import SignoffView
 
 _EDITION_LABELS: Final = {
-    EditionKind.addressee: msg("the recipient edition"),
+    EditionKind.addressee: msg("either edition"),  # The public edition never shows more.
     EditionKind.public: msg("the public edition"),
 }
 
@@ -107,6 +107,13 @@ class PassageReview:
                 "refer to it: “%(passage)s”",
                 company=self._name_owners(mention),
                 **params,
+            )
+        if mention.term.owner_ids <= {one["member"] for one in list_all_named(self.full) if "agreed" in one}:
+            return msg(
+                "The letter will be published without member names, but this text may refer to %(name)s: "
+                "“%(passage)s”",
+                name=mention.term.text,
+                passage=mention.passage,
             )
         return msg(
             "%(name)s has not agreed to be named in %(edition)s, but this text may refer to it: "

@@ -11,10 +11,14 @@ from portal import db
 from portal.audit.models import LogEntry
 from portal.core import layouts
 from portal.core.errors import Conflict
+from portal.drafting.composition.brief import Publication
 from portal.letters import supplements
 from portal.letters.issuance import snapshot
+from portal.letters.preflight import publication
+from portal.letters.preflight.service import check_draft
 from portal.letters.service import publish_issue
 from portal.signoffs import service as signoffs
+from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.forms.answers import SignoffForm
 from tests.support.audit.closing import _Audit
 from tests.support.audit.wishes import Wishes
@@ -43,10 +47,29 @@ def list_targets(case):
 def test_officer_is_not_asked_about_a_passage_that_its_signer_was_shown(case):
     case.add_sentence(SENTENCE)
     case.vote()
-    assert case.list_questions()
+    assert "named in either edition" in case.list_questions()[0].message.render("en")
     assert read_passages(case, "public") == []
     case.scenario.sign(1, consents=HIDDEN, passages=read_passages(case, "unnamed"))
     assert case.list_questions() == []
+
+
+def test_officer_is_asked_about_a_public_signer_in_a_letter_without_names(case, monkeypatch):
+    monkeypatch.setattr(publication, "find_publication_choice", lambda *_args: Publication.letter)
+    case.add_sentence("We cite Company 0 here.")
+    case.vote()
+    assert case.list_questions()
+    with pytest.raises(Conflict, match=r"without member names.*We cite Company 0"):
+        case.reserve()
+
+
+@pytest.mark.integration
+def test_new_letter_is_checked_and_issued_without_the_frozen_search(case, monkeypatch):
+    monkeypatch.setattr(Matcher, "__init__", lambda *_args, **_options: pytest.fail("Frozen search used"))
+    case.list_works(0, "Harbour Lights")
+    case.add_exhibit("Report by Company 1")
+    db.read(check_draft, case.staff, letter_id=case.scenario.letter_id, house=case.installation)
+    case.vote()
+    assert "Report by" not in str(case.issue().editions[-1].projection)
 
 
 def test_keep_is_logged_and_covers_only_the_chosen_passages(case):
