@@ -35,12 +35,17 @@ def note_mentions(
         for name in list_member_names(entry)
     ]
     sealed = session.scalars(sa.select(TEXTS.c.document).filter_by(campaign_id=campaign_id, is_sealed=True))
-    text = [full.get(part) for part in ("subject", "sections", "delivery", "addressee", "contact")]
+    text = [full.get(part) for part in ("subject", "sections", "delivery")]
+    addresses = [full.get(part) for part in ("addressee", "contact")]
     is_nameless = choice is Publication.letter
-    secrets = TermIndex(secret, [*parties, *public]).find(text)
-    members = TermIndex(asked, parties if is_nameless else [*parties, *public], list(sealed)).find(text)
+    indexes = (
+        TermIndex(secret, [*parties, *public]),
+        TermIndex(asked, parties if is_nameless else [*parties, *public], list(sealed)),
+    )
+    secrets, members = (index.find([text, addresses]) for index in indexes)
     if secrets or members:
-        yield Finding("mention", _describe(secrets, members, is_nameless=is_nameless), fix="text")
+        fix = "text" if any(index.find(text) for index in indexes) else "addressee"
+        yield Finding("mention", _describe(secrets, members, is_nameless=is_nameless), fix=fix)
 
 
 def _describe(secrets: list[Mention], members: list[Mention], *, is_nameless: bool) -> LazyMessage:
