@@ -13,7 +13,9 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
+from portal.drafting.service import list_letters
 from portal.drafting.tracked_requests import NumberedRequest, save_requests
+from portal.members.member_merge import map_merged_ids
 from portal.sending import service
 from portal.sending.matching import match_signers
 from portal.sending.models import LetterTerms
@@ -80,8 +82,20 @@ def copy_terms(
 ) -> None:
     """Give a new letter another's terms, without its deadline and message. *merged* maps old member ids."""
     if terms := find_terms(session, act, letter_id=source_id):
-        rule = bind_members(terms.rule, {key: merged.get(key, key) for key in list_named_members(terms.rule)})
-        _save(session, act, letter_id, Terms(rule, replace(terms.vote, deadline=act.at), ""), rounds=0)
+        _save(session, act, letter_id, _reuse(terms, act, merged), rounds=0)
+
+
+def find_case_terms(session: Session, act: Actor, *, campaign_id: str) -> Terms | None:
+    """Return the terms that a follow-up starts from: those of the case's latest letter that has any."""
+    for letter in list_letters(session, act, campaign_id=campaign_id):
+        if not letter.supplements and (terms := find_terms(session, act, letter_id=letter.id)):
+            return _reuse(terms, act, map_merged_ids(session))
+    return None
+
+
+def _reuse(terms: Terms, act: Actor, merged: Mapping[str, str]) -> Terms:
+    rule = bind_members(terms.rule, {key: merged.get(key, key) for key in list_named_members(terms.rule)})
+    return Terms(rule, replace(terms.vote, deadline=act.at), "", is_for_signing=False)
 
 
 def _save(session: Session, act: Actor, letter_id: str, terms: Terms, *, rounds: int) -> None:

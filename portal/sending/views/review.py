@@ -26,7 +26,7 @@ from portal.members import service as members
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
-from portal.sending.terms import Terms, circulate_on_terms, find_terms, send_on_terms
+from portal.sending.terms import Terms, circulate_on_terms, find_case_terms, find_terms, send_on_terms
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.edits import find_edit
@@ -125,6 +125,10 @@ def _build_form(
         form.visibility.data, form.officers_needed.data = original.visibility.value, original.officers_needed
     elif submitted is None:  # A client that omits the field keeps the form's default.
         form.visibility.data = signoffs.Visibility.counts.value
+        if letter_review.letter.number > 1 and (
+            terms := db.read(find_case_terms, act, campaign_id=letter_review.letter.campaign_id)
+        ):
+            form.carry_terms(terms, act.at)
     campaign = db.read(campaigns.get_campaign, act, letter_review.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
     form.issuers.choices = [
