@@ -46,7 +46,7 @@ def check_texts(
             msg("%(name)s cannot be named publicly. Remove the name.", name=mention.term.text)
             if scope == PUBLIC
             else msg("%(name)s cannot be named to other companies. Remove the name.", name=mention.term.text),
-            mention.term.text,
+            mention.words,
             mention.passage,
             tuple(owner.names for owner in roll_members(session, sorted(mention.term.owner_ids))),
             mention.digest,
@@ -129,13 +129,22 @@ def is_publishable(session: Session, campaign_id: str, value: Any) -> bool:
 
 
 def hide_if_secret(
-    session: Session, campaign_id: str, key: str, text: str, *, is_exhibit: bool = False
+    session: Session,
+    campaign_id: str,
+    key: str,
+    text: str,
+    *,
+    is_exhibit: bool = False,
+    exempts_owner: bool = False,
 ) -> bool:
-    """Hide *key*, and return True, if *text* has a passage that staff have not kept."""
+    """Hide *key*, and return True, if *text* has a passage that staff have not kept.
+
+    Set *exempts_owner* if members have already seen the text, or for a program, which cannot be asked.
+    """
     found = find_secrets(session, campaign_id, text, is_exhibit=is_exhibit)
     owners = [one.term.owner_ids for one in found if not _was_kept(session, campaign_id, text, one)]
     if owners:
-        hide(session, campaign_id, key, frozenset[str]().union(*owners))
+        hide(session, campaign_id, key, frozenset[str]().union(*owners) if exempts_owner else ())
     return bool(owners)
 
 
@@ -146,6 +155,12 @@ def hide(session: Session, campaign_id: str, key: str, owner_ids: Collection[str
     reader_id = readers.pop() if len(readers) == 1 else None
     session.merge(HiddenText(campaign_id=campaign_id, key_hash=hash_token(key), reader_id=reader_id))
     session.flush()
+
+
+def find_exempt_id(session: Session, campaign_id: str, key: str) -> str | None:
+    """Return the ID of the company that still sees the hidden *key*, if any."""
+    row = session.get(HiddenText, (campaign_id, hash_token(key)))
+    return row.reader_id if row else None
 
 
 def unhide(session: Session, campaign_id: str, keys: Any) -> None:

@@ -299,7 +299,7 @@ def _queue_copy(
     ]
     session.add_all(rows)
     for row in rows:
-        hide_secret_entry(session, row, None if row.is_copy else address)
+        hide_secret_entry(session, act, row, None if row.is_copy else address)
     return rows
 
 

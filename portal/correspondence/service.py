@@ -232,10 +232,12 @@ def _is_withheld(session: Session, act: Actor, row: Delivery | Response) -> bool
     )
 
 
-def hide_secret_entry(session: Session, row: Delivery | Response, *texts: str | None) -> bool:
+def hide_secret_entry(session: Session, act: Actor, row: Delivery | Response, *texts: str | None) -> bool:
     """Hide the entry, and return True, if its new *texts* may mention a secret. Internal to this package."""
     campaign_id = get_issue_row(session, row.issue_id).campaign_id
-    return sharing.hide_if_secret(session, campaign_id, row.id, "\n".join(filter(None, texts)))
+    return sharing.hide_if_secret(
+        session, campaign_id, row.id, "\n".join(filter(None, texts)), exempts_owner=not act.is_interactive
+    )
 
 
 def _select_deliveries(act: Actor) -> sa.Select[Delivery]:
@@ -334,7 +336,7 @@ def prepare_delivery(
     )
     session.add(row)
     session.flush()
-    hide_secret_entry(session, row, row.to_text, row.tracking)
+    hide_secret_entry(session, act, row, row.to_text, row.tracking)
     log_delivery(session, act, row, "prepared")
     return build_delivery_view(act, row)
 
@@ -390,7 +392,7 @@ def _dispatch(
     row.tracking = validators.validate_optional_text("tracking", tracking, 200) or row.tracking
     if slip is not None:
         row.slip_digest, row.slip_name = slip.digest, slip.name
-    hide_secret_entry(session, row, tracking, row.slip_name)
+    hide_secret_entry(session, act, row, tracking, row.slip_name)
     log_delivery(session, act, row, "dispatched")
     return build_delivery_view(act, row)
 
@@ -405,7 +407,7 @@ def confirm_delivery(
     row.confirmed_at = _validate_outcome_time(row, at, act.at)
     if proof is not None:
         row.proof_digest, row.proof_name = proof.digest, proof.name
-    hide_secret_entry(session, row, row.proof_name)
+    hide_secret_entry(session, act, row, row.proof_name)
     log_delivery(session, act, row, "confirmed")
     return build_delivery_view(act, row)
 
@@ -477,7 +479,7 @@ def record_response(
     session.flush()
     payload = {"issue": issue.id, "assessed": row.assessed, "file": row.file_digest}
     log.append(session, act, "correspondence:response:recorded", row.id, payload)
-    is_hidden = hide_secret_entry(session, row, row.from_text, row.summary, row.file_name)
+    is_hidden = hide_secret_entry(session, act, row, row.from_text, row.summary, row.file_name)
     if not (is_hidden and act.is_interactive):  # Otherwise, it is announced when staff share it.
         emails.announce_replies(session, act, issue.campaign_id, row.id)
     return build_response_view(row)

@@ -27,6 +27,7 @@ class _Item:
     text: CaseText
     problems: list[PassageError]
     is_hidden: bool
+    exempt_names: Mapping[str, str] | None
 
 
 def list_texts_to_check(session: Session, act: Actor, *, campaign_id: str) -> list[_Item]:
@@ -40,7 +41,9 @@ def list_texts_to_check(session: Session, act: Actor, *, campaign_id: str) -> li
             session, campaign_id, {"": text.content}, text.reader_id, None if is_hidden else _get_scope(text)
         )
         if problems or is_hidden:
-            items.append(_Item(text, problems, is_hidden or text.is_public))
+            exempt_id = None if text.reader_id else sharing.find_exempt_id(session, campaign_id, text.key)
+            names = load_member(session, exempt_id).names if exempt_id else None
+            items.append(_Item(text, problems, is_hidden or text.is_public, names))
     return items
 
 

@@ -144,7 +144,7 @@ def add_exhibit(
     session.add(row)
     session.flush()
     _log_file_event(session, act, "evidence:exhibit:added", row)
-    _hide_new_secrets(session, row, {**texts, "file_name": row.file_name})
+    _hide_new_secrets(session, act, row, {**texts, "file_name": row.file_name})
     return _to_view(row)
 
 
@@ -211,7 +211,7 @@ def edit_exhibit(
         row.edited_at = act.at
     session.flush()
     log.append(session, act, "evidence:exhibit:edited", row.id, details)
-    _hide_new_secrets(session, row, changes)
+    _hide_new_secrets(session, act, row, changes)
     return _to_view(row)
 
 
@@ -222,11 +222,13 @@ def map_exhibit_texts(exhibit: Mapping[str, Any]) -> dict[str, str]:
     return {text: f"“{text}”" if text == exhibit.get("work") else text for text in texts}
 
 
-def _hide_new_secrets(session: Session, row: Exhibit, texts: Mapping[str, Any]) -> None:
+def _hide_new_secrets(session: Session, act: Actor, row: Exhibit, texts: Mapping[str, Any]) -> None:
     """Until a letter is issued, an exhibit belongs to the draft, which all signers share."""
     if not _to_view(row).offered_by and has_issued_letter(session, row.campaign_id):
         for key, text in map_exhibit_texts(texts).items():
-            hide_if_secret(session, row.campaign_id, key, text, is_exhibit=True)
+            hide_if_secret(
+                session, row.campaign_id, key, text, is_exhibit=True, exempts_owner=not act.is_interactive
+            )
 
 
 def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, public: Any) -> None:
@@ -243,7 +245,7 @@ def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, publi
         hidden = [
             key
             for key, text in omitted.items()
-            if hide_if_secret(session, campaign_id, key, text, is_exhibit=True)
+            if hide_if_secret(session, campaign_id, key, text, is_exhibit=True, exempts_owner=True)
         ]
         if omitted and not hidden and exhibit in frozen and not exhibit.get("addressee_only"):
             hide(session, campaign_id, next(iter(omitted)))

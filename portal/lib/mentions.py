@@ -11,7 +11,7 @@ import re
 import unicodedata
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple
 from urllib.parse import unquote
 
@@ -49,10 +49,11 @@ class Term:
 
 @dataclass(frozen=True)
 class Mention:
-    """An occurrence of ``term``. ``passage`` is its sentence, shortened if very long."""
+    """An occurrence of ``term`` as ``words``. ``passage`` is its sentence, shortened if very long."""
 
     term: Term
     passage: str
+    words: str = field(default="", compare=False)
 
     @property
     def digest(self) -> str:
@@ -87,7 +88,7 @@ class TermIndex:
         Set *is_title* for a field that holds the title of a work, so that it needs no quotation marks.
         """
         mentions = (
-            Mention(term, " ".join("".join(span).split()))
+            Mention(term, " ".join("".join(span).split()), span.words)
             for text in _iter_texts(value)
             for term, span in self._search(text, is_title=is_title)
             if not any(

@@ -135,8 +135,20 @@ def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
     assert staff.get(f"/responses/{item.text.key}/file").data == b"reply"
     assert press(staff, question, "Keep and share", keep_passages="").status_code == 422
     assert "Company 1" not in member.get(chronology).text
+    assert "They praise" not in client_of(app, issued.member(1)).get(chronology).text
     press(staff, question, "Keep and share")
     assert [part in member.get(chronology).text for part in ("They know", "They praise")] == [False, True]
+
+
+def test_staff_see_who_can_read_a_reply_from_a_program_and_can_hide_it(app_and_letter):
+    app, issued = app_and_letter
+    reply, staff = record_reply(issued, "About COMPANY 1."), client_of(app, issued.scenario.staff)
+    case = {"campaign_id": issued.scenario.campaign_id}
+    page = staff.get(app.url_map.bind("").build("correspondence.texts", case))
+    assert "except Company 1, Inc." in page.text
+    assert "“COMPANY 1” may refer" in page.text
+    assert "Not shared" in press(staff, page, "Hide").text
+    assert read_reply(issued, 1, reply) == ("", None)
 
 
 def test_program_can_keep_a_passage_of_the_press_statement(issued):

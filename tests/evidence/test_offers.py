@@ -227,7 +227,7 @@ def test_text_with_an_offered_title_is_reported_at_each_step_and_not_issued(case
     offer(case, work=OFFERED)
     case.add_sentence(f"One example is “{OFFERED}”.")
     findings = db.read(check_draft, case.staff, letter_id=scenario.letter_id, house=case.installation)
-    assert any(f"mentions “{OFFERED}”" in finding.message.render("en") for finding in findings)
+    assert any(f"mention “{OFFERED}”" in finding.message.render("en") for finding in findings)
     case.vote()
     [named] = db.fetch(list_unconsented_mentions, scenario.round, case.staff.at)
     assert (named.mention.term, named.has_answered) == (OFFERED, True)
@@ -254,7 +254,7 @@ def test_company_is_told_of_its_offered_title_only_after_the_code(case_without_l
     case.add_sentence(f"One example is “{OFFERED}”.")
     open_vote(scenario)
     token = send_request(scenario, member=1)
-    notice = "The letter mentions your company or one of its works."
+    notice = "The letter may mention your company or one of its works."
     assert notice not in case.app.test_client().get(f"/sign/{token}").text
     assert [notice in case.read_as(member) for member in (0, 1)] == [False, True]
     signer = scenario.signatories[scenario.member_ids[1]]

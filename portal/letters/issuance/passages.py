@@ -6,7 +6,7 @@ omitted unless it is kept. The caller checks access.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -19,7 +19,7 @@ from portal.letters.record.disclosure import Disclosure, Effect, find_disclosure
 from portal.letters.record.omissions import omit_exhibit_urls
 from portal.letters.record.schema import EditionKind, ScheduledWork
 from portal.letters.record.supporters import list_all_named
-from portal.lib.mentions import Mention
+from portal.lib.mentions import Mention, Term
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.disclosure.passages import EXHIBIT_FIELDS, list_letter_texts
 from portal.signoffs.disclosure.promises import uses_frozen_search, was_shown
@@ -77,6 +77,7 @@ class PassageReview:
 
     def _check_text(self) -> Iterator[Finding]:
         seen = set()
+        questions: dict[str, dict[Mention, EditionKind]] = {}
         for edition, terms in self.terms.items():
             for mention in terms.text.find(list_letter_texts(self.full)):
                 term, passage = mention.term, mention.passage
@@ -91,8 +92,14 @@ class PassageReview:
                         Disclosure(edition, "sections", kind, term.text, passage, Effect.blocks, ())
                     )
                 else:
-                    message = self._describe_text(mention, edition)
-                    yield Finding(PASSAGE, message, blocking=True, target=mention.digest)
+                    questions.setdefault(passage, {})[mention] = edition
+        for mentions in questions.values():
+            first, *others = mentions
+            message = self._describe_text(first, mentions[first])
+            if others:
+                names = ", ".join(f"“{other.term.text}”" for other in others)
+                message = msg("%(note)s It may also refer to %(names)s.", note=message, names=names)
+            yield Finding(PASSAGE, message, blocking=True, target=_merge(first, others).digest)
 
     def _list_concerned(self, mention: Mention) -> list[str]:
         """Return the term's owners. A supplement repeats an issued letter, so only its own signers count."""
@@ -122,10 +129,18 @@ class PassageReview:
         )
 
     def _omit_exhibit_fields(self) -> Iterator[Finding]:
+        find_all = self.terms[EditionKind.public].exhibits.find  # One answer covers both editions.
         for edition, terms in self.terms.items():
             omitted = editions.find_omitted_fields(self.full, edition, self.works)
             matches = [
-                (exhibit["number"], field, mention)
+                (
+                    exhibit["number"],
+                    field,
+                    _merge(
+                        mention,
+                        filter(self._list_concerned, find_all(exhibit.get(field), is_title=field == "work")),
+                    ),
+                )
                 for exhibit in editions.get_edition_exhibits(self.full, edition)
                 for field in EXHIBIT_FIELDS
                 if (exhibit["number"], field) not in omitted
@@ -154,7 +169,8 @@ class PassageReview:
             for mention in self.terms[EditionKind.public].names.find(entry.get(key))
             if mention.term.owner_ids != {entry["member"]}
         ]
-        for entry, key, mention in matches:
+        for entry, key, found in matches:
+            mention = _merge(found, (other for owner, _key, other in matches if owner is entry))
             message = msg(
                 "The signer’s details or location of %(company)s may refer to %(name)s, so the letter will "
                 "omit them: “%(passage)s”",
@@ -169,7 +185,7 @@ class PassageReview:
     def _ask(self, mention: Mention, place: int | str, message: LazyMessage) -> Finding:
         if self._is_promised(mention.term.owner_ids):
             return Finding("mention", message)
-        return Finding(PASSAGE, message, target=digest_of([place, mention.digest]))
+        return Finding(PASSAGE, message, target=digest_of([place, mention.passage]))
 
     def _is_kept(self, finding: Finding) -> bool:
         return finding.code == PASSAGE and finding.target in self.keep
@@ -180,6 +196,14 @@ class PassageReview:
     def _name_owners(self, mention: Mention) -> LazyMessage:
         owner_ids = sorted(mention.term.owner_ids & self.company_names.keys())
         return join_messages([multilingual_message(self.company_names[key]) for key in owner_ids])
+
+
+def _merge(mention: Mention, others: Iterable[Mention]) -> Mention:
+    """Return *mention* with the terms and owners of the *others* that are in the same passage."""
+    terms = {one.term for one in (mention, *others) if one.passage == mention.passage}
+    text = " / ".join(sorted({term.text for term in terms}))
+    owner_ids = frozenset(key for term in terms for key in term.owner_ids)
+    return Mention(Term(text, owner_ids=owner_ids), mention.passage)
 
 
 def _refuse(found: Disclosure) -> Finding:

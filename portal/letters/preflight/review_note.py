@@ -50,8 +50,8 @@ def note_mentions(
 
 def _describe(secrets: list[Mention], members: list[Mention], *, is_nameless: bool) -> LazyMessage:
     message = msg(
-        "The letter mentions %(names)s. The text is printed as written, even if a company does not sign or "
-        "asks not to be named.",
+        "The letter may mention %(names)s. The text is printed as written, even if a company does not sign "
+        "or asks not to be named.",
         names=_join_terms([*secrets, *members]),
     )
     if is_nameless:

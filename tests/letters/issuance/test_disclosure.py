@@ -209,7 +209,7 @@ def test_member_is_told_of_a_mention_while_the_vote_is_open(campaign):
     campaign.list_works(2, "Autumn Song")
     campaign.add_sentence("Company 1, Inc. has observed copies of “Autumn Song”.")
     campaign.open()
-    notice = "The letter mentions your company"
+    notice = "The letter may mention your company"
     assert [notice in campaign.read_as(n) for n in range(3)] == [False, True, True]
     page = campaign.read_as(1)
     assert page.index(notice) < page.rindex("has observed copies") < page.index('name="naming"')

@@ -84,6 +84,15 @@ def test_keep_is_logged_and_covers_only_the_chosen_passages(case):
     assert "letters:passages:kept" in db.fetch(lambda session: session.scalars(query).all())
 
 
+def test_passage_with_several_secrets_is_one_question(case):
+    case.add_sentence("Thank you. We cite Company 1 and Company 2 here.")
+    case.add_exhibit("Report by Company 1 and Company 2")
+    case.vote()
+    messages = [question.message.render("en") for question in case.list_questions()]
+    assert ["Company 1, Inc." in text and "Company 2, Inc." in text for text in messages] == [True, True]
+    assert "Report by" in str(case.issue(keep=list_targets(case)).editions[-1].projection)
+
+
 def test_signer_details_are_omitted_unless_kept(case, monkeypatch):
     signer = {"name": "Ann Lee", "title": {"en": "Adviser to Company 2"}, "date": "2026-01-01"}
     monkeypatch.setattr(snapshot, "describe_signer", lambda *_args: signer)

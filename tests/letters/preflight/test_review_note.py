@@ -21,7 +21,7 @@ def test_one_note_lists_each_member_once_and_ignores_ordinary_words(portal):
     portal.update(Member, portal.scenario.member_ids[2], names={"en": "Harbour Ltd"})
     mention(portal, "On the safe harbour, Company 0, Inc. (株式会社第0社), like Company 1, Inc.,")
     (note,) = list_notes(portal)
-    assert note.startswith("The letter mentions “Company 0, Inc.”, “Company 1, Inc.”. ")
+    assert note.startswith("The letter may mention “Company 0, Inc.”, “Company 1, Inc.”. ")
     assert "Not public" not in note
 
 

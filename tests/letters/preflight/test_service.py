@@ -89,7 +89,7 @@ def test_layout_error_blocks_issuing_if_the_round_opened_without_preflight(porta
 def test_mentioned_member_is_a_warning_until_the_vote_passes_without_its_consent(portal):
     mention(portal, "Company 2, Inc.")
     for page in portal.list_pages_before_the_vote():
-        assert "mentions “Company 2, Inc.”" in page
+        assert "may mention “Company 2, Inc.”" in page
     portal.open()
     assert [finding.blocking for finding in portal.check()] == [False]
     portal.scenario.carry(0, 1)
