@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import sqlalchemy as sa
@@ -33,6 +33,7 @@ from portal.signoffs.models import (
     Round,
     SnapshotEvent,
 )
+from portal.signoffs.officer_names import PrintedOfficer, translate_officer
 from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.rounds import separation_of_duties
@@ -52,6 +53,7 @@ class CountersignaturePreview:
     title: Mapping[str, str]
     objection: LazyMessage | None
     signature: Signature | None = None
+    translations: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
 
 def countersign_letter(
@@ -64,6 +66,7 @@ def countersign_letter(
     ask_to_issue: bool = True,
     changes_digest: str | None = None,
     entries: str | None = None,
+    translations: Mapping[str, str] | None = None,
 ) -> CountersigningView:
     """Record an officer's countersignature on a carried letter.
 
@@ -72,6 +75,7 @@ def countersign_letter(
     After the last signature, staff are asked by email to issue the letter, unless *ask_to_issue* is False.
     *changes_digest* identifies the changes since closing that were displayed, if any were.
     *entries* is the manifest of the displayed signatories and works; the evidence records its digest.
+    *translations* has the officer's ``latin_name`` and ``english_title`` (see `translate_officer`).
 
     Raises `StaleDataError` if a digest differs, and `Conflict` if the round is not carried, was returned to
     drafting or has lost its quorum.
@@ -101,7 +105,8 @@ def countersign_letter(
     _require_countersignable(session, act, view, countersigning)
     take_snapshot(session, act, row, SnapshotEvent.countersigned)
     require_changes_seen(session, round_id, act.at, changes_digest, entries)
-    _insert_countersignature(session, act, view, letter.languages, authority, entries)
+    officer = _describe_officer(session, act, letter.languages, translations or {})
+    _insert_countersignature(session, act, view, officer, authority, entries)
     if _complete_if_fully_signed(session, act, row, countersigning) and ask_to_issue:
         emails.notify_staff(
             session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,)
@@ -113,14 +118,13 @@ def _insert_countersignature(
     session: Session,
     act: Actor,
     view: RoundView,
-    languages: tuple[str, ...],
+    officer: PrintedOfficer,
     authority: Mapping[str, Any] | None,
     entries: str | None,
 ) -> None:
     """Store and log the actor's countersignature, with the current tally in its evidence."""
     verdict = tally.get_verdict(session, view.id, act.at)
-    names, title = _get_printed_name_and_title(session, act, languages)
-    _require_printable((*names.values(), *title.values()))
+    _require_printable((*officer.names.values(), *officer.title.values()))
     countersignature_id, signature = new_id(), find_own_signature(session, act)
     document = receipt_document.build_countersignature_document(
         act,
@@ -135,13 +139,15 @@ def _insert_countersignature(
     )
     if entries is not None:
         document["shown"]["entries"] = digest_of(entries)
+    if officer.translations:
+        document["translations"] = officer.translations
     session.add(
         Countersignature(
             id=countersignature_id,
             round_id=view.id,
             person_id=act.person_id,
-            names=names,
-            title=title,
+            names=officer.names,
+            title=officer.title,
             act=document,
             digest=digest_of(document),
             at=act.at,
@@ -177,10 +183,13 @@ def preview_countersignature(session: Session, act: Actor, *, round_id: str) -> 
     require_permission(act, Permission.countersignature_place, to_look=True)
     row = get_round_row(session, round_id)
     letter = drafting.load_letter(session, row.letter_id)
+    officer = _describe_officer(session, act, letter.languages, {})
     return CountersignaturePreview(
-        *_get_printed_name_and_title(session, act, letter.languages),
+        officer.names,
+        officer.title,
         separation_of_duties.find_duty_conflict(session, act, row),
         find_own_signature(session, act),
+        officer.translations,
     )
 
 
@@ -224,9 +233,9 @@ def _require_printable(texts: Iterable[str]) -> None:
             )
 
 
-def _get_printed_name_and_title(
-    session: Session, act: Actor, languages: tuple[str, ...]
-) -> tuple[dict[str, str], dict[str, str]]:
+def _describe_officer(
+    session: Session, act: Actor, languages: tuple[str, ...], translations: Mapping[str, str]
+) -> PrintedOfficer:
     """Return the officer's printed name and title in each language of the letter."""
     seat = next(
         (
@@ -239,9 +248,8 @@ def _get_printed_name_and_title(
     titles = dict(seat.title) if seat else {}
     fallback_title = next(iter(titles.values()), act.authority)
     name = seat.person_name if seat else act.person_name
-    return dict.fromkeys(languages, name), {
-        language: titles.get(language) or fallback_title for language in languages
-    }
+    title = {language: titles.get(language) or fallback_title for language in languages}
+    return translate_officer(session, act, dict.fromkeys(languages, name), title, translations)
 
 
 def _complete_if_fully_signed(

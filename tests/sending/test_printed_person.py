@@ -84,6 +84,7 @@ def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app,
     assert all(text in email for text in ("Jane Smith has signed", DECLARED, "Name us publicly"))
     record = build_record(app, office)
     assert record["signatories"]["named"][0]["signer"]["name"] == "Ada Quill"
+    assert record["signatories"]["named"][0]["signer"]["is_other_person"]
     assert "Jane" not in json.dumps(record["signatories"])
     answers = db.fetch(tally.current_signoffs, view.id, office.staff.at)
     assert ["Name to print", DECLARED] in summarize_answer(*answers.values(), "en")["evidence"]

@@ -147,6 +147,7 @@ def countersign_and_issue(
     accept_empty_annex: bool = True,
     accept_restored: bool = True,
     keep: Collection[str] = (),
+    translations: Mapping[str, str] | None = None,
 ) -> IssueView | None:
     """Countersign a letter and, if that was the last signature needed, reserve it in the same transaction.
 
@@ -171,6 +172,7 @@ def countersign_and_issue(
         ask_to_issue=False,
         changes_digest=changes_digest,
         entries=entries,
+        translations=translations,
     )
     if after != before.countersigning and after.state == "complete":
         return _reserve(

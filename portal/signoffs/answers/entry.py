@@ -277,6 +277,7 @@ def describe_signer(signoff: SignoffView, frame: Mapping[str, Any], zone: str) -
     """Return the record's ``name``, ``title``, ``date`` (in *zone*) and any ``latin_name``, or None.
 
     For an offline answer, these are the person who gave it, unless they named another, and that day.
+    From layout 8, a joint issuer's signer has ``is_other_person`` if someone else answered in their name.
     """
     signer, at = signoff.printed_entry.get("signer"), signoff.at
     is_named = signoff.consents is not None and signoff.consents.naming is not Naming.unnamed
@@ -288,6 +289,9 @@ def describe_signer(signoff: SignoffView, frame: Mapping[str, Any], zone: str) -
         }
     if not signer or not signer["name"]:
         return None
+    has_signature_line = frame.get("layout", 0) >= 8 and signoff.member_id in list_issuer_ids(frame)
+    if has_signature_line and signoff.printed_entry.get("is_other_person"):
+        signer = {**signer, "is_other_person": True}
     return {**signer, "date": at.astimezone(ZoneInfo(zone)).date().isoformat()}
 
 

@@ -350,6 +350,13 @@ class CountersignForm(StepUpForm):
 
     revision = HiddenField()
     frame = HiddenField()
+    latin_name = StringField(_l("Your name in Latin letters (optional)"))
+    english_title = StringField(_l("Your job title in English (optional)"))
+
+    @property
+    def translations(self) -> dict[str, str]:
+        """The name and job title, if the request had these fields."""
+        return {field.name: field.data for field in (self.latin_name, self.english_title) if field.raw_data}
 
     @property
     def about(self) -> str:

@@ -39,6 +39,8 @@ class OfficerAction:
     """Whether this is the last signature needed."""
     signature: Signature | None = None
     refuse_form: ReturnToDraftingForm | None = None
+    originals: tuple[tuple[str, str], ...] = ()
+    """The name of each translation field to show, with the text that it translates."""
 
 
 def add_differences(act: Actor, view: RoundView, problems: tuple[FieldError, ...]) -> tuple[FieldError, ...]:
@@ -80,6 +82,9 @@ def build_officer_action(
         refresh_digests(form, view)
     signatures = view.countersigning.signatures if view.countersigning else ()
     preview = db.read(service.preview_countersignature, act, round_id=view.id)
+    for key, translation in preview.translations.items():
+        if form[key].data is None:
+            form[key].data = translation["text"]
     lines = (
         TITLE_SEPARATORS.get(code, ", ").join(filter(None, (name, preview.title[code])))
         for code, name in preview.names.items()
@@ -91,6 +96,7 @@ def build_officer_action(
         has_signed=any(signature.person_id == act.person_id for signature in signatures),
         issues=len(signatures) + 1 >= view.officers_needed,
         signature=preview.signature,
+        originals=tuple((key, entry["original"]) for key, entry in preview.translations.items()),
         refuse_form=ReturnToDraftingForm(formdata=None, prefix="refuse").bind_to(view.id),
     )
 

@@ -1,9 +1,18 @@
 """Officers countersign on Status, and return there after every submission."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
+import sqlalchemy as sa
 
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.members.models import Seat
+from portal.signoffs import service as signoffs
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from tests.faults.clients import hidden_fields
 from tests.support.scenarios.voting_site import site  # noqa: F401  # A fixture.
@@ -52,3 +61,29 @@ def test_failed_return_to_drafting_keeps_the_reason(site, status):  # noqa: F811
     assert 'role="alert"' in page
     assert "The recipient is wrong.</textarea>" in page.partition(" open data-closes>")[2]
     assert not site.scenario.now().was_returned
+
+
+def test_officer_gives_a_latin_name_and_english_title_once(site, status):  # noqa: F811
+    def appoint(session, act):
+        person = identity.create_person(session, act, email="mori@guild.example", name="森 葵", language="en")
+        members.add_seat(
+            session, act, person_id=person.id, member_id=None, roles=[Role.officer], title={"ja": "理事長"}
+        )
+        return replace(site.scenario.officers[0], person_id=person.id, person_name=person.name)
+
+    def preview():
+        return db.read(signoffs.preview_countersignature, officer, round_id=site.scenario.round.id)
+
+    assert 'name="latin_name"' not in site.get(site.scenario.officers[0], status)
+    officer = db.run(appoint, system_actor(site.scenario.staff.at))
+    page = site.post(officer, f"{status}/issue", 422, page=status, latin_name="もり", english_title="Chair")
+    assert "Enter your name in Latin letters" in page.text
+    assert 'value="Chair"' in page.text
+    site.post(officer, f"{status}/issue", page=status, latin_name="Aoi Mori", english_title="Chair")
+    (signature,) = site.scenario.now().countersigning.signatures
+    assert signature.names == {"ja": "森 葵", "en": "Aoi Mori"}
+    assert signature.title == {"ja": "理事長", "en": "Chair"}
+    assert preview().title["en"] == "Chair"
+    change = sa.update(Seat).filter_by(person_id=officer.person_id).values(title={"ja": "顧問"})
+    db.run(lambda session, _act: session.execute(change).rowcount, officer)
+    assert (preview().names["en"], preview().title["en"]) == ("Aoi Mori", "顧問")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import Any, Final
@@ -32,7 +33,13 @@ _LABELS: Final = {
     "signature": {"en": "Signature of {name}", "ja": "{name}の署名"},
     "recorded": {"en": "Approval recorded by staff", "ja": "承認を事務局が記録"},
     "electronic": {"en": "Signed electronically", "ja": "電磁的方法により署名"},
+    "corporate": {"en": "Electronic corporate approval", "ja": "組織として電磁的方法により承認"},
 }
+_NAME_BREAKS: Final = (
+    re.compile("(?<=法人|会社)|(?=(?:株式|有限|合同)会社)"),
+    re.compile("(?<=[・　])|(?<=[ァ-ヺー])(?=[一-鿿])|(?<=[一-鿿])(?=[ァ-ヺ])"),
+)
+"""Where a Japanese name may break, best first: at its legal form, at a separator or a change of script."""
 
 
 def _label(key: str, language: str, name: str = "") -> str:
@@ -108,8 +115,16 @@ def _describe_issuer(letter: LayoutContext, language: str, member: Mapping[str, 
 
 
 def _wrap_name(letter: LayoutContext, name: str, style: FontFamily) -> list[str]:
-    """Wrap an organisation's name to a column. From layout 7, avoid a last line of one or two characters."""
+    """Wrap an organisation's name to a column. From layout 7, avoid a last line of one or two characters.
+
+    From layout 8, break a Japanese name between words if both parts then fit.
+    """
     lines = wrap_to_width(name, style, SIZE, _COLUMN_WIDTH)
+    if letter.layout >= 8 and len(lines) > 1:
+        for index in (match.start() for pattern in _NAME_BREAKS for match in pattern.finditer(name)):
+            parts = [name[:index].strip(), name[index:].strip()]
+            if max(map(style.width, parts)) * SIZE / 1000 <= _COLUMN_WIDTH:
+                return parts
     if letter.layout >= 7 and len(lines) > 1 and len(lines[-1]) <= 2:
         return wrap_to_width(name, style, SIZE, _COLUMN_WIDTH - 3 * SIZE)
     return lines
@@ -182,16 +197,19 @@ def _draw_signature(
             letter.get_image(image), (x + 4, y + 2, width, height), language=language, alternative=alternative
         )
     elif typed_name := officer.get("typed"):
+        if letter.layout >= 8 and typed_name in officer["names"].values():
+            typed_name = letter.get_localized(officer["names"], language)
         style = get_emphasis_family(language)
         size = round(min(_TYPED_SIZE, (_COLUMN_WIDTH - 8) * 1000 / max(style.width(typed_name), 1)), 1)
         with canvas.marked(canvas.tags.root.add("P", language=language)):
             canvas.draw_text(x + 4, y + 8, typed_name, size, style=style, colour=INK)
     elif letter.shows_labels(language):
+        note = "corporate" if officer.get("is_other_person") else "electronic"
         with canvas.marked(canvas.tags.root.add("P", language=language)):
             canvas.draw_text(
                 x,
                 y + 7,
-                _label("recorded" if officer.get("recorded") else "electronic", language),
+                _label("recorded" if officer.get("recorded") else note, language),
                 9,
                 style=get_sans_family(language),
                 colour=GREY,
