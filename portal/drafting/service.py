@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -28,6 +28,7 @@ from portal.drafting.text import plain_text, redline
 from portal.drafting.text.document import Document, document_from_json
 from portal.evidence import service as evidence
 from portal.members import service as members
+from portal.members.registry.paper import get_paper
 
 LocalizedText = Mapping[str, str]
 
@@ -128,6 +129,8 @@ def compose_for_campaign(session: Session, act: Actor, campaign_id: str, brief: 
         has_schedule=campaigns.get_campaign(session, act, campaign_id).collects_works,
     )
     names = members.get_association(session).names
+    if get_paper(session) == "letter":
+        brief = replace(brief, paper=briefs.PaperSize.letter)
     return compose_draft(brief, names, load_current_clauses(session), on=act.at.date(), annexes=annexes)
 
 

@@ -1,6 +1,6 @@
-"""The letterhead images: the association's logo and its stamp (the image of its seal).
+"""The letterhead images: the association's banner (a full-width header), logo and stamp (its seal).
 
-Both are association settings. An open signing round keeps the images it started with (see
+All are association settings. An open signing round keeps the images it started with (see
 `portal.signoffs.rounds.frame`).
 """
 
@@ -21,28 +21,45 @@ from portal.lib.pdf.image_resize import get_image_row_width, join_images, resize
 from portal.lib.pdf.images import UnusableImageError, describe_image
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
+from portal.members.registry.paper import get_paper
 
 SIZES: Final[Mapping[str, tuple[int, int]]] = {"logo": (1200, 400), "stamp": (600, 600)}
 """Maximum sizes in pixels. A logo is printed 13 mm high and a stamp 22 mm."""
+_BANNER_SIZE: Final = (1880, 500)
+"""300 dpi at the width of the text."""
 _PREVIEW_HEIGHT: Final = 96
 _PREVIEW_GAP: Final = 32
 """The height of the preview image and the gap within it, in pixels."""
 
 
 def update_letterhead(
-    session: Session, act: Actor, *, given: Mapping[str, bytes], removed: frozenset[str], files: FileStore
+    session: Session,
+    act: Actor,
+    *,
+    given: Mapping[str, bytes],
+    removed: frozenset[str],
+    files: FileStore,
+    logo_only: bool | None = None,
+    paper: str | None = None,
 ) -> None:
-    """Store the images in *given*, keyed as in `SIZES`, and clear those in *removed*.
+    """Store the images in *given*, keyed as in `AssociationView.images`, and clear those in *removed*.
+
+    *logo_only* omits the name beside the logo. *paper* is stored only if it differs from `get_paper`, which
+    until then follows the country. None leaves either unchanged.
 
     The files are written before the change is committed. Raise `ValidationError` if a file is not an image.
     """
     require_permission(act, Permission.association_edit)
     association = members.get_association(session)
     changed_settings: dict[str, Any] = dict.fromkeys(removed)
+    if logo_only is not None:
+        changed_settings["logo_only"] = logo_only
+    if paper and paper != get_paper(session):
+        changed_settings["paper"] = paper
     problems = []
     for image_name, data in given.items():
         try:
-            png = resize_to_png(data, SIZES[image_name])
+            png = resize_to_png(data, _BANNER_SIZE if image_name == "banner" else SIZES[image_name])
         except UnusableImageError:
             message = msg("Select a PNG, JPEG, WebP or GIF image.")
             problems.append(FieldError(image_name, message))
@@ -86,7 +103,7 @@ def describe_letterhead_preview(pictures: Mapping[str, Mapping[str, Any]]) -> Le
 
 
 def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore) -> bytes:
-    """Return the logo and stamp side by side as a PNG. Raise `NotFound` if there is neither."""
+    """Return the images side by side as a PNG. Raise `NotFound` if there are none."""
     require_permission(act, Permission.member_read)
     images = members.get_association(session).images
     if not images:

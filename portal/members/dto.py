@@ -130,8 +130,8 @@ class AssociationView:
 
     @property
     def images(self) -> dict[str, Any]:
-        """The images configured for letters: ``logo``, and ``stamp`` (the association's seal impression)."""
-        return {part: self.settings[part] for part in ("logo", "stamp") if self.settings.get(part)}
+        """The images configured for letters: ``banner``, ``logo``, and ``stamp`` (a seal impression)."""
+        return {part: self.settings[part] for part in ("banner", "logo", "stamp") if self.settings.get(part)}
 
     @property
     def second_factor_for_all(self) -> bool:

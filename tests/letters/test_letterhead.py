@@ -6,8 +6,10 @@ from dataclasses import replace
 import pytest
 
 from portal import db
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.evidence import service as evidence
+from portal.identity import service as identity
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, build_full_record
@@ -16,10 +18,12 @@ from portal.letters.verification.verifier import StepName, verify_bytes
 from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
 from portal.lib.pdf.images import describe_image, read_image
 from portal.members import service as members
+from portal.members.registry.paper import get_paper
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
 from tests.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
+from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.images import make_image
 from tests.works.sample_lists import make_works_scenario
 
@@ -27,7 +31,7 @@ LOGO = resize_to_png(make_image(colour="navy"), (100, 100))
 STILL = resize_to_jpeg(make_image(colour="orange"), (100, 100))
 
 
-def make_projection_with_images():
+def make_projection_with_images(**images):
     """Return a projection with a logo, a stamp and an exhibit image, and its schedule."""
     seal = {
         "subject": "CN=Seal",
@@ -39,7 +43,12 @@ def make_projection_with_images():
     content = make_letter_content(4, seal=seal, log=log)
     content = replace(
         content,
-        association={**content.association, "logo": describe_image(LOGO), "stamp": describe_image(LOGO)},
+        association={
+            **content.association,
+            "logo": describe_image(LOGO),
+            "stamp": describe_image(LOGO),
+            **images,
+        },
         exhibits=(replace(content.exhibits[0], picture=describe_image(STILL)),),
         paper="letter",
     )
@@ -126,3 +135,48 @@ def test_exhibit_image_comes_from_its_own_file_or_an_uploaded_still(app):
     assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(rejected.text))
     exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff)
     assert [exhibit.picture and exhibit.picture["width"] for exhibit in exhibits] == [300, None, None, 60]
+
+
+def test_letter_verifies_although_its_banner_hides_the_logo():
+    banner = resize_to_png(make_image(colour="green"), (100, 100))
+    projection, schedule = make_projection_with_images(banner=describe_image(banner), stamp=None)
+    pdf = render_letter_pdf(projection, schedule, map(read_image, (banner, LOGO, STILL)))
+    assert seal_and_verify(pdf, projection, schedule).genuine
+
+
+def test_paper_follows_the_setting_then_the_country_then_the_time_zone(app):
+    admin = replace(build_scenario().staff, roles=frozenset({Role.administrator}))
+    details = {"names": {"en": "Guild"}, "code": "GU", "address": {}, "contact": "a@guild.example"}
+    for settings, paper in [
+        ({}, "a4"),
+        ({"country": "US"}, "letter"),
+        ({"country": "US", "paper": "a4"}, "a4"),
+        ({"timezone": "America/New_York"}, "letter"),
+        ({"timezone": "America/New_York", "country": "GB"}, "a4"),
+    ]:
+        db.run(members.set_association, admin, **details, language="en", settings=settings)
+        assert db.fetch(get_paper) == paper, settings
+
+
+def test_letterhead_settings_are_frozen_with_the_round(app):
+    scenario, path = build_scenario(), "/association/letterhead"
+    person = db.run(
+        identity.create_person,
+        system_actor(scenario.staff.at),
+        email="ada@guild.example",
+        name="Ada",
+        language="en",
+    )
+    admin = client_with_new_seat(
+        app, replace(scenario.staff, person_id=person.id, roles=frozenset({Role.administrator}))
+    )
+    assert submit(admin, path, paper="a4").status_code == 303
+    assert "paper" not in db.fetch(members.get_association).settings
+    assert submit(admin, path, paper="legal").status_code == 422
+    submit(admin, path, paper="letter", logo_only="y", banner=(io.BytesIO(make_image()), "header.png"))
+    scenario.open()
+    submit(admin, path, paper="a4", no_banner="y")
+    assert not db.fetch(members.get_association).images
+    frame = scenario.now().frame
+    assert frame["paper"] == "letter"
+    assert {"banner", "logo_only"} <= frame["association"].keys()

@@ -201,7 +201,7 @@ def _build_addressee_questions(builder: QuestionBuilder) -> Iterable[QuestionGro
                 "paper",
                 QuestionKind.one,
                 msg("Paper size"),
-                options=(("", msg("A4")), (PaperSize.letter, msg("US Letter"))),
+                options=(("", msg("Same as the letterhead")), (PaperSize.letter, msg("US Letter"))),
                 hint=msg("Choose US Letter for the United States and Canada."),
             ),
             builder.build_question(

@@ -66,6 +66,8 @@ _LABEL_WIDTH = 124.0
 """Width of the label column in a details table."""
 _MAX_LOGO_SIZE = (104.0, 37.0)
 """Maximum logo size in points, which fits beside a one-line name in two scripts."""
+_MAX_LOGO_ONLY_SIZE = (240.0, 48.0)
+_MAX_BANNER_HEIGHT = 120.0
 
 
 @dataclass(frozen=True)
@@ -287,9 +289,30 @@ def fit_image_size(named: Mapping[str, Any], width: float, height: float) -> tup
     return named["width"] * scale, named["height"] * scale
 
 
-def build_letterhead(letter: LayoutContext, language: str) -> DrawingBlock:
-    """Build the letterhead: logo, name in *language* above the other names, and address on the right."""
+def _build_banner(letter: LayoutContext, language: str) -> DrawingBlock:
+    """Build the association's header image at the width of the text. A tall one is reduced and centred."""
     association = letter.record["association"]
+    width, height = fit_image_size(association["banner"], WIDTH, _MAX_BANNER_HEIGHT)
+
+    def paint(canvas: PdfCanvas, x: float, top: float) -> None:
+        canvas.draw_figure(
+            letter.get_image(association["banner"]),
+            (x + (WIDTH - width) / 2, top - height, width, height),
+            language=language,
+            alternative=letter.get_localized(association["names"], language),
+        )
+
+    return DrawingBlock(height, paint, after=20)
+
+
+def build_letterhead(letter: LayoutContext, language: str) -> DrawingBlock:
+    """Build the letterhead: logo, name in *language* above the other names, and address on the right.
+
+    Records from layout 8 can have a ``banner``, which replaces it all, or ``logo_only``, which omits names.
+    """
+    association = letter.record["association"]
+    if association.get("banner"):
+        return _build_banner(letter, language)
     names: Names = association["names"]
     primary_name = letter.get_localized(names, language)
     other_names = [name for name in dict.fromkeys(names.values()) if name != primary_name]
@@ -307,6 +330,9 @@ def build_letterhead(letter: LayoutContext, language: str) -> DrawingBlock:
     )
     name_lines = wrap_to_width(primary_name, bold, 17, 268 - indent)
     other_lines = [line for name in other_names for line in wrap_to_width(name, plain, 10, 268 - indent)]
+    if logo and association.get("logo_only"):
+        logo_width, logo_height = fit_image_size(logo, *_MAX_LOGO_ONLY_SIZE)
+        name_lines, other_lines = [], []
     address_lines = [line for part in address if part for line in wrap_to_width(part, sans, 8.5, 168)]
     height = max(len(name_lines) * 22 + len(other_lines) * 14.5, len(address_lines) * 12, logo_height) + 12
 

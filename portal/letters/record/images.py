@@ -24,7 +24,7 @@ def iter_image_refs(record: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     )
     yield from (block["image"] for block in blocks if "image" in block)
     association = record["association"]
-    yield from (association[part] for part in ("logo", "stamp") if association.get(part))
+    yield from (association[part] for part in ("banner", "logo", "stamp") if association.get(part))
     yield from (officer["signature"] for officer in record["countersignatures"] if officer.get("signature"))
     yield from (member["logo"] for member in list_all_named(record) if member.get("logo"))
     yield from (exhibit["picture"] for exhibit in record.get("exhibits") or () if exhibit.get("picture"))

@@ -1,4 +1,4 @@
-"""Pages for the images printed on letters: the association's logo and stamp, and officers' signatures."""
+"""Pages for the images printed on letters: the association's letterhead, and officers' signatures."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from flask import Response, render_template, request
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField
-from wtforms import BooleanField, HiddenField, StringField
+from wtforms import BooleanField, HiddenField, SelectField, StringField
+from wtforms.validators import Optional
 
 from portal import db
 from portal.core.actor import Actor
@@ -21,6 +22,7 @@ from portal.letters import letterhead
 from portal.letters.views.base import bp
 from portal.lib.pdf.image_resize import resize_to_preview
 from portal.members import service as members
+from portal.members.registry.paper import get_paper
 from portal.signoffs import signatures
 from portal.web.access import public, route
 from portal.web.context import current_actor
@@ -28,13 +30,23 @@ from portal.web.forms import Form
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
+_IMAGE_NAMES: Final = ("banner", "logo", "stamp")
 _SIGNATURE_PREVIEW_SIZE: Final = (900, 144)
 """Twice the height at which pages show a signature, for high-density screens."""
 
 
 class LetterheadForm(Form):
-    """Upload or remove the logo and the stamp."""
+    """Choose the paper, and upload or remove the images."""
 
+    paper = SelectField(
+        _l("Paper size and date format"),
+        [Optional()],
+        choices=[("a4", _l("A4 (31 January 2027)")), ("letter", _l("US Letter (January 31, 2027)"))],
+        filters=[lambda value: value and value.strip()],
+    )
+    banner = FileField(_l("Header image"))
+    no_banner = BooleanField(_l("Remove header image from future letters"))
+    logo_only = BooleanField(_l("Print the logo without the association’s name"))
     logo = FileField(_l("Logo"))
     no_logo = BooleanField(_l("Remove logo from future letters"))
     stamp = FileField(_l("Image of the association’s stamp"))
@@ -43,18 +55,19 @@ class LetterheadForm(Form):
     @property
     def uploaded_images(self) -> dict[str, bytes]:
         """The uploaded files, by image name."""
-        return {name: self[name].data.read() for name in letterhead.SIZES if self[name].data}
+        return {name: self[name].data.read() for name in _IMAGE_NAMES if self[name].data}
 
     @property
     def removed(self) -> frozenset[str]:
         """The names of the images marked for removal."""
-        return frozenset(name for name in letterhead.SIZES if self[f"no_{name}"].data)
+        return frozenset(name for name in _IMAGE_NAMES if self[f"no_{name}"].data)
 
 
 @route(bp, "/association/letterhead", Permission.association_edit, methods=("GET", "POST"))
 def head() -> ResponseReturnValue:
-    """Show and update the logo and stamp that are printed on letters."""
-    act, form = current_actor(), LetterheadForm()
+    """Show and update the paper and images of letters."""
+    act, association = current_actor(), db.fetch(members.get_association)
+    form = LetterheadForm(paper=db.fetch(get_paper), logo_only=association.settings.get("logo_only"))
     if form.validate_on_submit():
         uploads = form.uploaded_images
         with form.catch_errors(ValidationError, inline=False):
@@ -63,10 +76,11 @@ def head() -> ResponseReturnValue:
                 act,
                 given=uploads,
                 removed=form.removed - set(uploads),
+                logo_only=form.logo_only.data,
+                paper=form.paper.data,
                 files=current_installation().files,
             )
             return flash_and_redirect(msg("Letterhead saved."), "letters.head")
-    association = db.fetch(members.get_association)
     images = association.images
     page = render_template(
         "letters/head.html",
@@ -80,7 +94,7 @@ def head() -> ResponseReturnValue:
 
 @route(bp, "/association/letterhead.png", Permission.member_read)
 def head_picture() -> ResponseReturnValue:
-    """Return a PNG preview of the logo and stamp."""
+    """Return a PNG preview of the letterhead images."""
     data = db.read(letterhead.render_letterhead_preview, current_actor(), files=current_installation().files)
     return Response(data, mimetype="image/png")
 

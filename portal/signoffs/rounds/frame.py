@@ -7,7 +7,7 @@ issued from that snapshot (invariant 2).
 A frame is JSON, with texts keyed by language:
 
 - ``layout``: the letter's layout version (`portal.core.layouts`).
-- ``association``: names, address lines, contact, and any ``logo`` and ``stamp``.
+- ``association``: names, address lines, contact, and any ``banner``, ``logo``, ``logo_only`` and ``stamp``.
 - ``addressee``: names, office, person and address lines, and any further ``recipients`` and ``cc``.
 - ``schedule``: False if the campaign collects no works lists, otherwise absent (see `has_schedule`).
 - ``assurance``: ``standard``, or absent at Strict (see `get_assurance`).
@@ -22,7 +22,8 @@ A frame is JSON, with texts keyed by language:
 - ``exhibits``: number, title, url, captured_at (RFC 3339), sha256, note, and any ``picture``,
   ``prompt``, ``product_version``, ``work`` and ``addressee_only`` (only if true). One that a member
   offered has a ``salt``, and signers do not see its description (`redact_frame`).
-- ``paper``, ``translation`` and ``coalition`` (see `resolve_coalition`), if the brief has them.
+- ``paper``: ``letter`` if the brief or the association uses US Letter, otherwise absent.
+- ``translation`` and ``coalition`` (see `resolve_coalition`), if the brief has them.
 
 Images are described as in `portal.lib.pdf.images`. A supplement reuses the original letter's frame
 without ``coalition`` and ``issuers``, and adds ``supplements`` (reference and date).
@@ -50,6 +51,7 @@ from portal.evidence import service as evidence
 from portal.evidence.printing import get_printed_details
 from portal.members import names
 from portal.members import service as members
+from portal.members.registry.paper import get_paper
 from portal.signoffs import consents
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import Round, Visibility
@@ -125,6 +127,7 @@ def build_frame(
         "addressee": _describe_addressee(campaign.addressee, letter.brief),
         "delivery": dict(letter.brief.get("delivery") or {}),
         **({} if campaign.collects_works else {"schedule": False}),
+        **({"paper": "letter"} if get_paper(session) == "letter" else {}),
         **{key: letter.brief[key] for key in ("paper", "translation") if letter.brief.get(key)},
         **build_option_keys(options, letter.brief),
         **({"issuers": issuers} if issuers else {}),
@@ -145,6 +148,7 @@ def _describe_association(session: Session) -> dict[str, Any]:
         "address": {language: list(lines) for language, lines in association.address.items()},
         "contact": association.contact,
         **association.images,
+        **({"logo_only": True} if association.settings.get("logo_only") else {}),
     }
 
 

@@ -12,7 +12,7 @@ from portal.letters.pdf.v5.conventions import format_person_name
 from portal.letters.pdf.v5.letter_text import LetterText
 from portal.letters.record.images import iter_image_refs
 from portal.lib.pdf.images import describe_image, read_image
-from tests.letters.pdf.form_records import RECORD, SCHEDULE, assert_in_order, make_record, read_pages
+from tests.letters.pdf.form_records import OFFICER, RECORD, SCHEDULE, assert_in_order, make_record, read_pages
 from tests.letters.pdf.test_form import make_png
 from tests.letters.specimens import make_specimen_members
 from tests.lib.pdf.examples import make_projection
@@ -208,3 +208,38 @@ def test_line_does_not_break_inside_a_citation(citation):
     block = LetterText(LayoutContext(RECORD), "en").build_plain_paragraph(f"As stated under {citation}")
     block.measure(WIDTH)
     assert block._fill_lines(block.style.width(block.text) - 1) == ["As stated under ", citation]
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_banner_replaces_the_logo(language):
+    images = {"banner": describe_image(PNG), "logo": describe_image(make_png("red"))}
+    record = make_record(language, association=RECORD["association"] | images)
+    assert list_figures(record) == [RECORD["association"]["names"][language]]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("logo", [describe_image(PNG), None])
+def test_logo_only_omits_the_name_if_there_is_a_logo(logo):
+    record = make_record(association=RECORD["association"] | {"logo": logo, "logo_only": True})
+    heading = read_pages(record, [read_image(PNG)])[0].partition("Ourreference")[0]
+    assert ("FictionalContentAlliance" in heading) == (logo is None)
+
+
+@pytest.mark.integration
+def test_person_who_did_not_act_is_not_said_to_have_signed():
+    signatories = make_signatories({"issuer": True, "signer": SIGNER | {"is_other_person": True}})
+    text = "".join(read_pages(make_record(signatories=signatories)))
+    assert "ElectroniccorporateapprovalShotaKawahara" in text
+
+
+@pytest.mark.integration
+def test_japanese_name_in_the_signature_block_breaks_between_words():
+    issuer = {"issuer": True, "signer": SIGNER, "names": {"ja": "一般社団法人架空アニメーション制作者連盟"}}
+    pdf = render_text_pdf(make_record("ja", signatories=make_signatories(issuer)), ())
+    assert "架空アニメーション制作者連盟" in extract_pdf_text(pdf).split()
+
+
+@pytest.mark.integration
+def test_typed_name_is_signed_in_the_script_of_the_text():
+    record = make_record(countersignatures=[OFFICER | {"typed": "森 葵"}])
+    assert "AoiMoriAoiMoriChair" in "".join(read_pages(record))

@@ -51,6 +51,8 @@ def layout_opening(
     """Yield everything above the text in *language*, including the legends and references of *text*."""
     is_joint = bool(letter.joint_issuers)
     if language == "ja":
+        if letter.record["association"].get("banner") and not is_joint:
+            yield template.build_letterhead(letter, language)
         date_block = _build_japanese_head(letter)
     else:
         yield from (
@@ -140,7 +142,7 @@ def _build_date_line(letter: LayoutContext, language: str) -> DrawingBlock:
 def _build_japanese_head(letter: LayoutContext) -> DrawingBlock:
     """Build the logo on the left (not in a joint letter), and the reference above the date on the right."""
     association = letter.record["association"]
-    logo = None if letter.joint_issuers else association.get("logo")
+    logo = None if letter.joint_issuers or association.get("banner") else association.get("logo")
     width, height = template.fit_image_size(logo, *_LOGO_BOX) if logo else (0.0, 0.0)
     day, era = format_date(letter, letter.day, "ja"), format_reiwa_date(letter.day).partition("年")[0]
     lines = [line for line in (letter.reference, day.replace("年", f"年（{era}年）") if era else day) if line]
