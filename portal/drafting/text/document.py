@@ -27,7 +27,9 @@ MAX_BLOCKS: Final = 2_400
 MAX_TEXT: Final = 5_000
 """Maximum length of a block, in characters."""
 MAX_LINE: Final = 200
-"""Maximum length of the subject or a heading, in characters."""
+"""Maximum length of a heading, in characters."""
+MAX_SUBJECT: Final = 500
+"""Maximum length of the subject, in characters. It may quote the whole title of a regulation."""
 MAX_TOTAL: Final = 120_000
 """Maximum length of the letter in one language, in characters."""
 MAX_DEMANDS: Final = 20
