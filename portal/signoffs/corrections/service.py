@@ -421,6 +421,8 @@ def _needs_colleague(session: Session, act: Actor, view: RoundView) -> bool:
 
 def describe_flagged_change(finding: FlaggedChange) -> LazyMessage:
     """Return a message that describes a flagged change, with the old and new wording."""
+    if not finding.before and finding.carries in {ChangeCategory.negation, ChangeCategory.force}:
+        return msg("Added text: “%(text)s”", text=_truncate(finding.after))
     return msg(
         "%(what)s: “%(before)s” → “%(after)s”",
         what=CHANGE_CATEGORY_LABELS[finding.carries],

@@ -13,6 +13,7 @@ from portal.core.digest import canonical_json
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.drafting import service as drafting
 from portal.signoffs import service
 from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS, format_printed_person
 from portal.signoffs.views.base import bp
@@ -46,6 +47,8 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
         round=round_,
         proof=proof,
         act=act,
+        is_outdated=round_.state != "open"
+        and db.fetch(drafting.load_letter, round_.letter_id).revisions[0].id != round_.revision_id,
         is_new=bool(get_flashed_messages(category_filter=[signoff_id])),
         listed=db.fetch(works.count_works_by_consent, view.signoff.submission_id)
         if view.signoff.submission_id

@@ -9,10 +9,17 @@ from portal import db
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
+from portal.signoffs.dto import RollLine, RoundView
+from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
+
+
+@bp.app_template_global("list_earlier_signers")
+def _list_earlier_signers(view: RoundView) -> list[RollLine]:
+    return db.read(list_earlier_signers, current_actor(), view=view)
 
 
 @route(bp, "/drafts/<letter_id>/abandon", Permission.letter_abandon, methods=("POST",))
