@@ -56,5 +56,5 @@ def clear_initial_contact(
     session.execute(
         sa.update(Member)
         .where(Member.id == member_id, is_initial)
-        .values(contact_email="", contact_name="", contact_title="", joined_at=None)
+        .values(contact_email="", contact_name="", contact_title="", contact_language="", joined_at=None)
     )

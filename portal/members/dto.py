@@ -64,6 +64,7 @@ class MemberView:
     contact_title: str = ""
     contact_changed_at: datetime | None = None
     """When staff last changed the contact's name or address. None if it is the one first entered."""
+    contact_language: str = ""
 
     @property
     def digest(self) -> str:
@@ -82,6 +83,7 @@ class MemberView:
                 self.contact_email,
                 *([self.legal_name] if self.legal_name else []),
                 *([self.contact_name, self.contact_title] if self.contact_name or self.contact_title else []),
+                *([self.contact_language] if self.contact_language else []),
             ]
         )
 

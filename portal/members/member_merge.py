@@ -307,6 +307,7 @@ def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> 
         setattr(survivor, name, getattr(duplicate, name))
     if address_key(survivor.contact_email) == address_key(duplicate.contact_email):
         survivor.joined_at = survivor.joined_at or duplicate.joined_at
+        survivor.contact_language = survivor.contact_language or duplicate.contact_language
     for member in (duplicate, survivor):
         member.search_key = registry.build_member_search_key(member)
 

@@ -122,6 +122,9 @@ class Member(Base):
     contact_title: Mapped[str] = mapped_column(
         sa.Text, server_default=sa.text("''"), comment="the contact's job title; may be empty"
     )
+    contact_language: Mapped[str] = mapped_column(
+        sa.Text, server_default=sa.text("''"), comment="the contact's language; empty if unknown"
+    )
     contact_changed_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="when staff last changed the contact's name or address"
     )

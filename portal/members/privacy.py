@@ -69,7 +69,7 @@ def erase_person(
     session.execute(
         sa.update(Member)
         .where(sa.func.lower(Member.contact_email).in_(lowered))
-        .values(contact_email="", contact_name="", contact_title="", joined_at=None)
+        .values(contact_email="", contact_name="", contact_title="", contact_language="", joined_at=None)
     )
     session.flush()
 

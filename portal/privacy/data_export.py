@@ -34,7 +34,7 @@ _SECTIONS_BY_ADDRESS: Final = {
     "member_contacts": (
         "member",
         "contact_email",
-        ("names", "contact_name", "contact_title", "contact_email"),
+        ("names", "contact_name", "contact_title", "contact_email", "contact_language"),
     ),
     "planned_signatures": ("planned_signer", "email", ("company", *SIGNER_FIELDS)),
     "signature_requests": (

@@ -25,6 +25,7 @@ from portal.letters.supplements import start_supplement
 from portal.lib.company_names import get_base_key
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
+from portal.members.contact_language import get_stored_language
 from portal.members.member_merge import map_merged_ids
 from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
@@ -292,7 +293,8 @@ def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
                 name,
                 email,
                 member.id,
-                language=request.language if request and request.email == email else "",
+                language=get_stored_language(member, email)
+                or (request.language if request and request.email == email else ""),
                 title=member.contact_title if name and name == member.contact_name else "",
             )
         )

@@ -19,6 +19,7 @@ from portal.drafting.text.document import check_text
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.lib.company_names import get_base_key, get_exact_key, get_legal_key, list_similarity_keys
 from portal.members import service as members
+from portal.members.contact_language import get_stored_language
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.registry.validation import get_member_row_errors
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer, is_japanese
@@ -68,6 +69,12 @@ class Match:
         """Whether the registry has the company under another name than the one entered."""
         entered = get_exact_key(self.signer.company)
         return bool(entered) and entered not in map(get_exact_key, self.names.values())
+
+    @property
+    def signer_with_language(self) -> Signer:
+        """The signer, with the language in the member list unless one was chosen."""
+        language = self.signer.language or get_stored_language(self.member, self.signer.email)
+        return replace(self.signer, language=language)
 
     def describe_similar(self, language: str) -> LazyMessage:
         """Return a message that names the similar members in *language*."""

@@ -19,6 +19,7 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
+from portal.members.contact_language import guess_contact_language
 from portal.members.invitations.service import check_not_already_invited, create_invitation
 from portal.members.invitations.signers import Invitee
 from portal.members.registry.validation import get_member_row_errors
@@ -34,7 +35,7 @@ from portal.sending.drafts import (
 )
 from portal.sending.matching import Match, build_member_row, inspect_signers, match_signers
 from portal.sending.review import Review, build_review, check_review, render_preview
-from portal.sending.signers import Signer, is_japanese
+from portal.sending.signers import Signer
 from portal.signoffs import emails
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import bind_members, parse_rule
@@ -234,7 +235,10 @@ def circulate_letter(
         session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=is_strict
     )
     if not is_strict:
-        invitees = [_to_invitee(languages, member_ids[match.key], match.signer) for match in review.matches]
+        invitees = [
+            _to_invitee(languages, member_ids[match.key], match.signer_with_language)
+            for match in review.matches
+        ]
         requests.request_comments(
             session, act, letter_id=letter_id, invitees=invitees, message=message, due=deadline
         )
@@ -249,7 +253,7 @@ def circulate_letter(
             roles=_COMMENTER_ROLES | {Role.signatory},
             authority=msg("Named as the company’s signer").render(act.language),
             member_id=member_ids[match.key],
-            language=guess_language(match.signer, languages),
+            language=guess_language(match.signer_with_language, languages),
             by_staff=True,
         )
 
@@ -333,7 +337,9 @@ def _request_signatures(
     message: str,
     about: str,
 ) -> None:
-    invitees = [_to_invitee(view.subject, member_ids[match.key], match.signer) for match in matches]
+    invitees = [
+        _to_invitee(view.subject, member_ids[match.key], match.signer_with_language) for match in matches
+    ]
     requests.request_signatures(
         session, act, round_id=view.id, invitees=invitees, message=message, about=about
     )
@@ -467,5 +473,4 @@ def _to_invitee(languages: Iterable[str], member_id: str, signer: Signer) -> Inv
 
 def guess_language(signer: Signer, letter_languages: Sequence[str]) -> str:
     """Return the chosen language, else Japanese for a Japanese name or letter, else English."""
-    is_ja = is_japanese(signer.name) or tuple(letter_languages) == ("ja",)
-    return signer.language or ("ja" if is_ja else "en")
+    return signer.language or guess_contact_language(signer.name, letter_languages)

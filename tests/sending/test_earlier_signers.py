@@ -4,11 +4,11 @@ import lxml.html
 import pytest
 
 from portal import db
-from portal.core.actor import anonymous_actor
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from tests.sending import link_visitor
 from tests.sending.link_visitor import Visitor, revise
+from tests.signoffs.requests.helpers import anonymous_actor
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.voting_site import Site
 

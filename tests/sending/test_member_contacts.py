@@ -110,3 +110,22 @@ def test_contact_who_was_never_asked_is_found_and_erased(office):
     assert [message.render("en") for message in preview.goes] == ["Contact details in the member list"]
     db.run(erasure.erase_account, admin, person_id=person.id, shown=preview.digest)
     assert load_contact(acme.id) == ("", "", "")
+
+
+@pytest.mark.parametrize(("contact", "expected"), [(JANE, "ja"), (BOB, "en")])
+def test_request_to_the_contact_is_in_the_imported_language(office, contact, expected):
+    sheet = f"Company\tContact\tEmail\tLanguage\nAcme, Inc.\tJo Ray\t{contact}\t"
+    (acme,) = import_list(office.staff, sheet + "Japanese")
+    assert import_list(office.staff, sheet) == import_list(office.staff, sheet + "Klingon") == ()
+    office.send()
+    sent = db.read(requests.list_letter_requests, office.staff, letter_id=office.letter.id)
+    assert sent[acme.id].language == expected
+    (acme,) = import_list(office.staff, f"Acme, Inc., Eve Lin, {EVE}")
+    assert acme.contact_language == ""
+
+
+def test_preview_shows_languages(app, office):
+    lines = f"Company\tEmail\tLanguage\nAcme, Inc.\t{BOB}\tJapanese\nKumo Ltd\t{EVE}\t日本語"
+    preview = Site(app, office).post(office.staff, "/members/import", 200, lines=lines).text
+    assert "<ins>ja</ins>" in preview
+    assert "<td>Japanese</td>" in preview

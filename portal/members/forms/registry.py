@@ -72,6 +72,11 @@ class MemberForm(Form):
     lei = StringField("LEI", [Length(max=20)])
     contact_name = StringField(_l("Contact name"), [Length(max=200)])
     contact_title = StringField(_l("Contact job title"), [Length(max=200)])
+    contact_language = SelectField(
+        _l("Contact language"),
+        choices=[("", _l("Detect from the name")), ("en", "English"), ("ja", "日本語")],
+        validate_choice=False,  # Released clients omit it. The registry validates it.
+    )
     contact_email = StringField(_l("Contact email address"), [Length(max=320)])
     shown = HiddenField()
     besides = HiddenField()
@@ -101,6 +106,7 @@ class MemberForm(Form):
             lei=view.lei or "",
             contact_name=view.contact_name,
             contact_title=view.contact_title,
+            contact_language=view.contact_language,
             contact_email=view.contact_email,
             shown=view.digest,
         )

@@ -12,6 +12,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.members.contact_language import guess_contact_language
 from portal.members.dto import InvitationView, MemberView
 from portal.members.invitations.overview import JoinState, JoinStatus, get_join_statuses
 from portal.members.invitations.revocation import can_join_without_account
@@ -86,9 +87,16 @@ def _invite(
         name=member.contact_name,
         roles=roles,
         member_id=member.id,
-        language="en" if member.country not in {"", "JP"} and "ja" not in member.names else None,
+        language=member.contact_language or _guess_language(member),
         title={act.language: member.contact_title},
         authority=basis if roles else "",
         by_staff=True,
         for_contact=True,
     )
+
+
+def _guess_language(member: MemberView) -> str | None:
+    """Guess from the contact's name or, without one, the company. None means the association's language."""
+    if member.contact_name:
+        return guess_contact_language(member.contact_name)
+    return "en" if member.country not in {"", "JP"} and "ja" not in member.names else None

@@ -57,7 +57,7 @@ def join_as_contact(
     title: str,
     company_names: Mapping[str, str] | None = None,
 ) -> dict[str, str]:
-    """Accept an invitation without roles, once, and store the contact's name and job title.
+    """Accept an invitation without roles, once, and store the contact's name, job title and language.
 
     *company_names* is keyed like `get_printed_names`. Any that differ are proposed to staff, and returned.
     Raises `ValidationError`, or `Conflict` if the invitation is closed or offers a role.
@@ -79,6 +79,7 @@ def join_as_contact(
     )
     invitation.answered_at = member.joined_at = act.at
     member.contact_name, member.contact_title = name, title
+    member.contact_language = act.language
     if proposed:
         member.proposed_names, member.proposed_at = proposed, act.at
         _notify_staff(session, act, member, invitation.id)

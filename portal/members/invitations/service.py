@@ -178,6 +178,7 @@ def _change_contact(
         contact_email=email.strip(),
         contact_name=name.strip(),
         contact_title="" if is_colleague else member.contact_title,
+        contact_language="" if is_colleague else member.contact_language,
     )
     edit_member(session, act, member_id=member_id, row=row, shown=member.digest, require_reading=False)
 

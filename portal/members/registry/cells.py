@@ -12,6 +12,7 @@ from typing import Final
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.identity.people.email_addresses import get_email_error
 from portal.lib.company_names import is_legal_form
+from portal.lib.contacts.fields import find_language
 from portal.lib.tables.values.countries import find_country
 from portal.lib.tables.values.numbers import expand_exponent, is_scientific_notation
 from portal.lib.tables.values.text import (
@@ -31,7 +32,7 @@ from portal.members.registry.validation import (
 NAME_FIELDS: Final = ("name_en", "name_ja")
 _ESSENTIAL_FIELDS: Final = frozenset({*NAME_FIELDS, "weight"})
 """Fields in which an invalid cell rejects the row: names are printed, and weights decide votes."""
-_REPEATABLE_FIELDS: Final = frozenset({"category", "country", "kind", "contact_email"})
+_REPEATABLE_FIELDS: Final = frozenset({"category", "country", "kind", "contact_email", "contact_language"})
 """Fields in which a ditto mark makes sense."""
 
 _KINDS: Final = {
@@ -215,6 +216,8 @@ def _parse_value(key: str, text: str) -> str | LazyMessage:
         return find_member_country(text) or msg(
             "We don’t recognise the country “%(text)s”. Use its name or a code such as JP.", text=text
         )
+    if key == "contact_language":
+        return find_language(text) or text
     if key == "kind":
         return find_kind(text) or msg("Enter “company” or “association” instead of “%(text)s”.", text=text)
     if key == "weight":

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Final
 
 from portal.core.i18n.messages import msg
-from portal.lib.contacts.fields import NAME_FIELDS, TITLE_FIELDS
+from portal.lib.contacts.fields import LANGUAGE_FIELD, NAME_FIELDS, TITLE_FIELDS
 from portal.lib.tables.schema import TableField, TableSchema
 from portal.members.registry import cells
 
@@ -129,6 +129,7 @@ _FIELDS: Final = (
          "連絡先メール", "連絡先メールアドレス", "担当メール", "担当者メール", "担当者メールアドレス"),
         ("contact", "連絡先"), cells.is_email,
     ),
+    TableField("contact_language", LANGUAGE_FIELD.label, ("contact language", *LANGUAGE_FIELD.synonyms)),
     TableField(
         "weight", msg("Voting weight"),
         ("weight", "votes", "vote weight", "voting weight", "number of votes", "重み", "議決権", "議決権数",

@@ -10,7 +10,7 @@ from typing import Final, Protocol
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.members.registry.validation import MEMBER_FIELDS
 
-_OPTIONAL_FIELDS: Final = ("legal_name", "contact_name", "contact_title")
+_OPTIONAL_FIELDS: Final = ("legal_name", "contact_name", "contact_title", "contact_language")
 
 
 class ExportableMember(Protocol):
@@ -58,6 +58,7 @@ def get_member_cells(one: ExportableMember) -> dict[str, str]:
         # Not in the protocol, because its released implementations lack them.
         "contact_name": getattr(one, "contact_name", None) or "",
         "contact_title": getattr(one, "contact_title", None) or "",
+        "contact_language": getattr(one, "contact_language", None) or "",
     }
 
 

@@ -196,12 +196,18 @@ def _index_by_unique_names(members: Sequence[MemberView]) -> _MembersByKey:
 def _choose_columns(
     row: MemberRow, specified: frozenset[str], member: MemberView | None, *, has_addresses: bool
 ) -> frozenset[str]:
-    """Return the columns to update, so that a new contact inherits no address or job title."""
+    """Return the columns to update, so that a new contact inherits no address, job title or language."""
     if member is None or not member.contact_email or row.contact_name in {None, member.contact_name}:
         return specified
     if "contact_email" not in specified:
-        return specified - {"contact_name", "contact_title"} if has_addresses else specified
-    return specified if row.contact_email == member.contact_email else specified | {"contact_title"}
+        return (
+            specified - {"contact_name", "contact_title", "contact_language"} if has_addresses else specified
+        )
+    return (
+        specified
+        if row.contact_email == member.contact_email
+        else specified | {"contact_title", "contact_language"}
+    )
 
 
 def _plan_line(

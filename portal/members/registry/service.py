@@ -163,6 +163,7 @@ def member_view(row: Member) -> MemberView:
         row.contact_name,
         row.contact_title,
         row.contact_changed_at,
+        row.contact_language,
     )
 
 
@@ -175,7 +176,11 @@ def build_member_search_key(row: validation.MemberRow | Member) -> str:
 
 
 def _to_column_values(row: validation.MemberRow) -> dict[str, Any]:
-    contact = {"contact_name": row.contact_name, "contact_title": row.contact_title}
+    contact = {
+        "contact_name": row.contact_name,
+        "contact_title": row.contact_title,
+        "contact_language": row.contact_language,
+    }
     return {
         "kind": MemberKind(row.kind),
         "slug": row.slug,

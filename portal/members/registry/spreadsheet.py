@@ -131,10 +131,14 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
                 for key, message in errors.items()
             ]
         else:
-            # A member always has a country, so an empty cell does not clear it.
+            # An empty cell clears neither the country nor the language in which the contact joined.
             valid[line] = (
                 row,
-                frozenset(key for key, text in parsed.values.items() if text or key != "country"),
+                frozenset(
+                    key
+                    for key, text in parsed.values.items()
+                    if text or key not in {"country", "contact_language"}
+                ),
             )
             warnings += [
                 CellIssue(line, table.heading(key), message) for key, message in parsed.warnings.items()
@@ -196,7 +200,10 @@ def _get_name_identifier(row: MemberRow) -> tuple[str, str]:
 
 def _is_colleague(row: MemberRow, first: MemberRow) -> bool:
     """Return True if two rows differ only in their contact."""
-    contact = {key: getattr(first, key) for key in ("contact_name", "contact_title", "contact_email")}
+    contact = {
+        key: getattr(first, key)
+        for key in ("contact_name", "contact_title", "contact_email", "contact_language")
+    }
     return row != first and replace(row, **contact) == first
 
 

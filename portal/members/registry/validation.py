@@ -14,7 +14,7 @@ from stdnum import lei as lei_number
 from stdnum.jp import cn as corporate
 
 from portal.core.errors import FieldError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.kana import to_katakana
 from portal.identity.people.email_addresses import get_email_error
 from portal.lib.pdf.text.sequences import remove_joiners
@@ -26,7 +26,7 @@ _MAX_TEXT_LENGTH: Final = 200
 
 MEMBER_FIELDS: Final = (
     *("slug", "name_en", "name_ja", "name_kana", "category", "country", "contact_email", "weight"),
-    *("corporate_number", "lei", "kind", "legal_name", "contact_name", "contact_title"),
+    *("corporate_number", "lei", "kind", "legal_name", "contact_name", "contact_title", "contact_language"),
 )
 """The keys of a member's values in forms and tables, in the order of the export."""
 
@@ -38,7 +38,7 @@ _ASSOCIATION: Final = {"association", "団体", "協会", "組合", "連盟"}
 class MemberRow:
     """A member as entered or imported, normalized by `member_row` but not yet validated.
 
-    If ``contact_name`` or ``contact_title`` is None, an existing member keeps the value that it has.
+    If the contact's name, title or language is None, an existing member keeps the value that it has.
     """
 
     names: Mapping[str, str]
@@ -54,6 +54,7 @@ class MemberRow:
     legal_name: str = ""
     contact_name: str | None = None
     contact_title: str | None = None
+    contact_language: str | None = None
 
     @classmethod
     def from_view(cls, member: MemberView) -> MemberRow:
@@ -80,6 +81,7 @@ def member_row(values: Mapping[str, str], *, weight: int = 1, default_country: s
         legal_name=text["legal_name"],
         contact_name=None if values.get("contact_name") is None else text["contact_name"],
         contact_title=None if values.get("contact_title") is None else text["contact_title"],
+        contact_language=values.get("contact_language"),
     )
 
 
@@ -151,6 +153,8 @@ def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
         yield "lei", msg("Enter a valid 20-character LEI.")
     if row.contact_email and (problem := get_email_error(row.contact_email)):
         yield "contact_email", problem
+    if row.contact_language and row.contact_language not in LANGUAGES:
+        yield "contact_language", msg("“%(word)s” is not a supported language.", word=row.contact_language)
 
 
 @lru_cache(maxsize=1)

@@ -98,7 +98,9 @@ def test_contact_joins_on_one_page_and_staff_accept_the_name(app, staff, member,
 
     assert contact.where("/account").startswith("/sign-in")
     assert db.fetch(identity.find_person, EMAIL) is None
-    assert reload(member) == replace(member, contact_name="Aya M. Mizuki", contact_title="Chair")
+    assert reload(member) == replace(
+        member, contact_name="Aya M. Mizuki", contact_title="Chair", contact_language="en"
+    )
     notified = sa.select(Message.recipient).where(Message.template == "members/name_proposed")
     assert db.fetch(lambda session: session.scalars(notified).all()) == ["sakura@alliance.example"]
     assert "Accept name" in staff.get("/members")
@@ -107,12 +109,24 @@ def test_contact_joins_on_one_page_and_staff_accept_the_name(app, staff, member,
     assert "Accept name" not in staff.get("/members")
 
 
+@pytest.mark.parametrize(("stored", "expected"), [("", "ja"), ("en", "en")])
+def test_invitation_is_in_the_stored_language_or_that_of_the_name(member, stored, expected):
+    edit(member, names={"en": "Mizuki"}, country="US", contact_name="佐藤 花子", contact_language=stored)
+    db.run(invite_contacts, SYSTEM)
+    assert db.fetch(lambda session: session.scalar(sa.select(Invitation.language))) == expected
+
+
+def test_joining_stores_the_language(member, token):
+    db.run(join_as_contact, replace(anonymous(), language="ja"), token=token, name="Aya", title="")
+    assert reload(member).contact_language == "ja"
+
+
 def test_only_the_name_shown_can_be_decided(member, token):
     join(token, company_names=NEW_NAME)
     with pytest.raises(StaleDataError):
         db.run(decide_proposed_names, SYSTEM, member_id=member.id, shown={"name_en": "Other"}, accept=True)
     db.run(decide_proposed_names, SYSTEM, member_id=member.id, shown=NEW_NAME, accept=False)
-    assert (reload(member), get_status(member).proposed_names) == (member, {})
+    assert (reload(member).names, get_status(member).proposed_names) == (member.names, {})
 
 
 def test_editing_the_name_settles_the_proposal(member, token):

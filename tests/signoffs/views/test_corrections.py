@@ -24,6 +24,10 @@ def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  
     assert "Change involving a negative (such as “not”)" in page
     assert "A &lt;comma&gt;." in page
     assert "The Members oppose" in page
+    added = {name: text.replace("do not oppose", "do not oppose nor hinder") for name, text in fields.items()}
+    assert (
+        "Added text: “nor hinder”" in site.post(staff, f"{vote}/correct", 422, **added, reason="More.").text
+    )
 
     site.post(staff, f"{vote}/correct", **fields, reason="A comma.")
     assert "a colleague must confirm it" in site.get(staff, f"{vote}/correction")
