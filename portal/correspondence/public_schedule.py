@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property, lru_cache
 from heapq import nlargest
@@ -22,7 +22,7 @@ from portal.letters import service as letters
 from portal.letters.dto import PublicLetterPage
 from portal.letters.record import schedule
 from portal.letters.record.redaction import get_localized_name, list_member_names
-from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
+from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow, get_url_words, is_url
 from portal.letters.register import case_names
 from portal.lib.mentions import Term, TermIndex
 from portal.lib.storage.store import FileStore
@@ -122,7 +122,7 @@ def _read_sources(files: FileStore, sources: tuple[_Source, ...]) -> PublicSched
     index = Matcher(names) if any(one.has_frozen_search for one in sources) else TermIndex(map(Term, names))
     find_removed = cache(lambda creator: bool(index.find(creator)))
     rows = (
-        row._replace(creators=tuple(filterfalse(find_removed, row.creators))) if row.creators else row
+        _omit_names(row, find_removed) if names else row
         for source in sources
         for row in _iter_rows(files, source)
     )
@@ -130,6 +130,12 @@ def _read_sources(files: FileStore, sources: tuple[_Source, ...]) -> PublicSched
 
 
 _read_sources_cached = lru_cache(maxsize=2)(_read_sources)
+
+
+def _omit_names(row: ScheduleRow, find: Callable[[str], object]) -> ScheduleRow:
+    """Return *row* without the creators and URLs in which *find* finds a name."""
+    identifiers = (text for text in row.identifiers if not (is_url(text) and find(get_url_words(text))))
+    return row._replace(creators=tuple(filterfalse(find, row.creators)), identifiers=tuple(identifiers))
 
 
 def _iter_rows(files: FileStore, source: _Source) -> Iterator[ScheduleRow]:

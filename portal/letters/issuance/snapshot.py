@@ -44,6 +44,7 @@ from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
 from portal.signoffs.schedule.marks import load_marks
 from portal.signoffs.schedule.snapshots import build_round_schedule, list_removed_titles
 from portal.signoffs.supporters import Supporter, list_supporters
+from portal.works.fields.printing import get_printed_kind, list_printed_identifiers
 from portal.works.service import get_latest_submissions_for, load_submitted_titles
 
 
@@ -332,8 +333,11 @@ def _collect_works(
 ) -> list[records.ScheduledWork]:
     """Return the works in the approving members' frozen submissions.
 
-    A co-owned work appears once, with its owners in the letter's order.
+    A co-owned work appears once, with its owners in the letter's order. Its URL is printed only if every
+    owner signed on a form that said so: not before layout 8, and not if staff recorded the answer.
     """
+    layout = frozen.frame.get("layout", 0)
+    informed_ids = {signoff.member_id for signoff in frozen.signoffs if layout >= 8 and not signoff.recorded}
     listing_consents = {
         signoff.member_id: records.Consent(signoff.consents.listing.value)
         for signoff in frozen.signoffs
@@ -355,12 +359,14 @@ def _collect_works(
                 owners=owners,
                 title=row.title,
                 titles=dict(row.titles),
-                kind=row.kind,
+                kind=get_printed_kind(row.kind) if layout >= 8 else row.kind,
                 year=row.year,
-                identifiers=tuple(row.identifiers),
+                identifiers=list_printed_identifiers(
+                    row.identifiers, row.urls if informed_ids.issuperset(owners) else ()
+                ),
                 consent=max(consents, key=_CONSENTS_BY_STRICTNESS.index),
                 has_absent_owner=row.has_absent_owner,
-                creators=row.creators if frozen.frame.get("layout", 0) >= 6 else (),
+                creators=row.creators if layout >= 6 else (),
                 in_published_list=row.in_published_list,
             )
         )

@@ -350,6 +350,7 @@ KINDS: Mapping[str, Mapping[str, str]] = {
     "manga": {"en": "Manga", "ja": "漫画"},
     "comic": {"en": "Comic", "ja": "漫画"},
     "book": {"en": "Book", "ja": "書籍"},
+    "article": {"en": "Article", "ja": "記事"},
     "novel": {"en": "Novel", "ja": "小説"},
     "music": {"en": "Music", "ja": "音楽"},
     "song": {"en": "Song", "ja": "楽曲"},

@@ -21,6 +21,7 @@ from portal.signoffs.quorum.evaluation import VoteChoice, describe_quorum_rule, 
 from portal.signoffs.rounds import frame
 from portal.signoffs.rounds.preflight import PlannedLetter
 from portal.works import service as works
+from portal.works.fields.printing import get_printed_kind, list_printed_identifiers
 
 MAX_LOADED_WORKS: Final = 2_000
 """Above this total, each list is reduced to its largest rows and any unprintable one."""
@@ -86,9 +87,9 @@ def _load_works(session: Session, submission_id: str) -> list[records.ScheduledW
             owners=(),
             title=row.title,
             titles={code: title for code, title in (("ja", row.title_ja), ("en", row.title_en)) if title},
-            kind=row.kind.value,
+            kind=get_printed_kind(row.kind.value),
             year=row.year,
-            identifiers=tuple(map(str, row.identifiers)),
+            identifiers=list_printed_identifiers(map(str, row.identifiers), [row.url]),
             consent=records.Consent(row.consent or records.Consent.withheld),
             creators=row.creators,
         )

@@ -99,10 +99,15 @@ def _has_recorded_omissions(full: Mapping[str, Any]) -> bool:
 
 
 def _remove_creators(hidden: set[str], works: Sequence[ScheduledWork]) -> list[ScheduledWork]:
+    """Return *works* without the *hidden* creators and URLs."""
     return [
         work
-        if hidden.isdisjoint(work.creators)
-        else replace(work, creators=tuple(name for name in work.creators if name not in hidden))
+        if hidden.isdisjoint((*work.creators, *work.identifiers))
+        else replace(
+            work,
+            creators=tuple(name for name in work.creators if name not in hidden),
+            identifiers=tuple(text for text in work.identifiers if text not in hidden),
+        )
         for work in works
     ]
 

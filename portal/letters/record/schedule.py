@@ -7,6 +7,8 @@ Layouts 3 and 4 escape nothing.
 
 From layout 6 the file has a further column, ``creators``, if any of its works has one. If any is marked as
 appearing in a published list, it has both that column and ``in_published_list``, which is ``yes`` or empty.
+
+From layout 8 ``kind`` is empty if the owner stated none, and ``identifiers`` can include URLs.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from functools import cache
 from typing import Any, Final, NamedTuple
+from urllib.parse import unquote
 
 from portal.lib.spreadsheets.writer import write_workbook
 
@@ -59,6 +62,16 @@ class ScheduleRow(NamedTuple):
 def is_schedule_escaped(record: Mapping[str, Any]) -> bool:
     """Return True if the schedule of this record or projection is escaped against formula injection."""
     return bool(record["layout"] >= 5)
+
+
+def is_url(identifier: str) -> bool:
+    """Return True for a URL. Any other identifier starts with the name of its scheme."""
+    return identifier.startswith(("http://", "https://"))
+
+
+def get_url_words(url: str) -> str:
+    """Return *url* as words, so that it can be searched for a company's name."""
+    return re.sub(r"[\W_]+", " ", unquote(url)).title()
 
 
 def _escape_cell(text: str) -> str:

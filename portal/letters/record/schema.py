@@ -398,5 +398,5 @@ def summarize_schedule(works: Sequence[ScheduledWork], schedule: bytes) -> dict[
         "digest": digest_bytes(schedule),
         "works": len(works),
         "rows": len(works),
-        "by_kind": dict(sorted(Counter(work.kind for work in works).items())),
+        "by_kind": dict(sorted(Counter(work.kind for work in works if work.kind).items())),
     }

@@ -16,7 +16,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.works.claims.decisions import load_claim_history, row_fingerprint
 from portal.works.fields.validation import WorkColumns, apply_default_consent
-from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.fields.work import WorkKind, WorkListing, WorkRow
 from portal.works.matching.diff import match_list_versions
 from portal.works.models import ListState, Submission, WorksList
 from portal.works.repository import load_draft_works
@@ -33,6 +33,7 @@ _BLANKS: Final[Mapping[str, Any]] = {
     "published": "",
     "identifiers": (),
     "creators": (),
+    "url": "",
 }
 _WIDEST_FIRST: Final = tuple(WorkListing)
 
@@ -138,7 +139,7 @@ def _compare_lists(
 
 def _compare_works(signed: WorkRow, current: WorkRow) -> frozenset[str]:
     """Return what *current* has withdrawn. A new title removes the work, as the old one may be a secret."""
-    if (signed.title, signed.kind) != (current.title, current.kind):
+    if signed.title != current.title or signed.kind not in {WorkKind.other, current.kind}:
         return frozenset({REMOVED})
     is_outdated = {
         "title_ja": signed.title_ja not in {"", current.title_ja},
@@ -147,6 +148,7 @@ def _compare_works(signed: WorkRow, current: WorkRow) -> frozenset[str]:
         "identifiers": not {item.key for item in signed.identifiers}
         <= {item.key for item in current.identifiers},
         "creators": not set(signed.creators) <= set(current.creators),
+        "url": signed.url not in {"", current.url},
     }
     restriction = {name for name, outdated in is_outdated.items() if outdated}
     if (narrowest := get_narrowest_consent((signed, current))) != signed.consent:

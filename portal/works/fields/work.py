@@ -15,7 +15,7 @@ from portal.works.fields.identifiers import Identifier, IdentifierScheme
 
 
 class WorkKind(StrEnum):
-    """The type of a creative work, such as a film or a television series."""
+    """The type of a creative work, such as a film or a television series. ``other`` includes unstated."""
 
     tv = "tv"
     film = "film"
@@ -27,6 +27,7 @@ class WorkKind(StrEnum):
     manga = "manga"
     novel = "novel"
     book = "book"
+    article = "article"
     music = "music"
     recording = "recording"
     character = "character"
@@ -84,6 +85,7 @@ KIND_LABELS: Final[Mapping[WorkKind, LazyMessage]] = {
     WorkKind.manga: msg("Manga"),
     WorkKind.novel: msg("Novel"),
     WorkKind.book: msg("Book"),
+    WorkKind.article: msg("Article"),
     WorkKind.music: msg("Music"),
     WorkKind.recording: msg("Recording"),
     WorkKind.character: msg("Character"),

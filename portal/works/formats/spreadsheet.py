@@ -44,6 +44,7 @@ from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing
 from portal.works.formats.column_rules import ResolvedColumns, resolve_columns, restrict_listings
+from portal.works.formats.default_kind import apply_default_kind
 from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
 from portal.works.formats.row_validation import (
     MAX_INVALID_ROWS,
@@ -230,6 +231,7 @@ def read_works_file(
     if mapping.has_title:
         told(0, total)
         resolved = resolve_columns(table, choices)
+        apply_default_kind(resolved, choices, total)
         restrict_listings(resolved, find_restrictions(source.grid, table))
     validator = RowValidator(table, resolved, _find_long_lines(source.grid, mapping.row))
     for start in range(0, total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():

@@ -35,6 +35,7 @@ from portal.works.fields.columns import WorkField, normalize_header
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.fields.work import WorkListing
 from portal.works.formats import error_report, spreadsheet
+from portal.works.formats.default_kind import offer_default_kind
 from portal.works.formats.spreadsheet import ReadError, WorksImportOptions
 from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
@@ -155,7 +156,7 @@ def _render_preview(
 
 def _build_import_preview(upload_preview: UploadPreview, *, for_statement: bool = False) -> ImportPreview:
     """Return the preview. For a statement, its questions do not offer “recipients only”."""
-    report = upload_preview.report
+    report = offer_default_kind(upload_preview.report, upload_preview.choices, upload_preview.sample)
     if for_statement:
         questions = (
             replace(question, options=tuple(o for o in question.options if o[0] != WorkListing.addressee))

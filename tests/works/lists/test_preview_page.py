@@ -69,3 +69,18 @@ def test_imported_creators_can_be_edited(member):
     fields = {"title": "Quiet Pier", "kind": "book", "consent": "", "creators": "Lee, Ann\r\nBo Ek"}
     submit(member.client, path, on=path, version=member.version(), **fields)
     assert "Lee, Ann; Bo Ek" in member.page_text()
+
+
+@pytest.mark.parametrize(
+    ("data", "last"),
+    [(b"Headline\nFees\nQuay\n", "article"), (b"Headline,Type\nFees,\nQuay,Photo\n", "photograph")],
+)
+def test_one_type_can_be_set_for_all_works_without_one(member, data, last):
+    member.upload(data)
+    assert "Type for all works that have none" in member.page_text("/preview")
+    for answer in ("game", "", "article"):
+        member.post_preview("/read", **{"answer-0": answer})
+        assert member.preview().sample[0].kind == (answer or "other")
+    assert member.preview().sample[1].kind == last
+    member.post_preview("/confirm", do="replace")
+    assert "Fees" in member.page_text("?kind=article")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import groupby
+from itertools import compress, filterfalse, groupby
 from typing import Any
 
 from portal.core.list_annex import MARK
@@ -24,7 +24,7 @@ from portal.letters.pdf.page_template import (
     fit_image_size,
 )
 from portal.letters.record.redaction import get_localized_name
-from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
+from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow, is_url
 from portal.lib.pdf.canvas import (
     BLACK,
     GREY,
@@ -63,11 +63,12 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
 
 
 def build_totals_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> TableBlock:
-    """Build the table of totals by kind, most frequent first."""
-    counts = Counter(work.kind for work in works)
+    """Build the table of totals by kind, most frequent first. It has a sum only if every work has a kind."""
+    counts = Counter(work.kind for work in works if work.kind or letter.record["layout"] < 8)
     ordered = sorted(counts.items(), key=lambda item: (-item[1], item[0]))
     rows: list[PdfRow] = [[_format_kind(letter, name), format_count(count)] for name, count in ordered]
-    rows.append([multilingual_label("total", letter.languages), format_count(len(works))])
+    if counts.total() == len(works):
+        rows.append([multilingual_label("total", letter.languages), format_count(len(works))])
     heading = "totals" if letter.record["layout"] < 5 else "totals_by_type"
     columns = [PdfColumn(multilingual_label(heading, letter.languages), 190), PdfColumn("", 60, "right")]
     return TableBlock(columns, rows, _build_table_style(letter, "cells"), before=8, after=12)
@@ -95,15 +96,15 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     """Build the table of works, with a heading wherever the owners change.
 
     If any work has creators, they take the column of the other titles, which move below the title.
+    From layout 8, URLs go there too, because they need the widest column.
     """
     languages = letter.languages
-    has_identifiers = any(work.identifiers for work in works)
+    has_urls = letter.record["layout"] >= 8 and any(
+        is_url(text) for work in works for text in work.identifiers
+    )
     has_creators = any(work.creators for work in works)
     has_list_matches = any(work.in_published_list for work in works)
-    widths = [44.0 if has_list_matches else 34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if has_identifiers else 0.0]
-    remaining_width = WIDTH - sum_lengths(widths)
-    widths[1] = remaining_width * (0.6 if has_creators else 0.47)
-    widths[2] = remaining_width - widths[1]
+    widths = _compute_column_widths(letter, works, has_urls=has_urls)
     kind_key = "kind" if letter.record["layout"] < 5 else "type"
     header_keys = [
         "number",
@@ -151,7 +152,8 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
                 work,
                 kind_labels[work.kind],
                 owner_language,
-                has_identifiers=has_identifiers,
+                widths,
+                has_urls=has_urls,
                 has_creators=has_creators,
             )
             for work in group
@@ -159,6 +161,24 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     return TableBlock(
         columns, rows, _build_table_style(letter, "cells" if len(works) <= _MAX_CELL_TAGGED_ROWS else "page")
     )
+
+
+def _compute_column_widths(
+    letter: LayoutContext, works: Sequence[ScheduleRow], *, has_urls: bool
+) -> list[float]:
+    """Return the widths in points, with 0 for a column that is omitted. Layout 8 omits every empty one."""
+    keeps_empty = letter.record["layout"] < 8
+    number = 44.0 if any(work.in_published_list for work in works) else 34.0
+    kind = 62.0 if keeps_empty or any(work.kind for work in works) else 0.0
+    year = 32.0 if keeps_empty or any(work.year for work in works) else 0.0
+    has_identifiers = any(not (has_urls and is_url(text)) for work in works for text in work.identifiers)
+    identifiers = 96.0 if has_identifiers else 0.0
+    title = remaining = WIDTH - sum_lengths([number, kind, year, identifiers])
+    if any(work.creators for work in works):
+        title *= 0.72 if has_urls else 0.6
+    elif keeps_empty or any({work.title_ja, work.title_en} - {"", work.title} for work in works):
+        title *= 0.6 if has_urls else 0.47
+    return [number, title, remaining - title, kind, year, identifiers]
 
 
 def _find_members_with_glyph_variants(letter: LayoutContext) -> dict[str, Mapping[str, Any]]:
@@ -185,7 +205,13 @@ def _format_works_count(letter: LayoutContext, count: int) -> str:
 
 
 def _build_work_row(
-    work: ScheduleRow, kind_label: str, owner_language: str, *, has_identifiers: bool, has_creators: bool
+    work: ScheduleRow,
+    kind_label: str,
+    owner_language: str,
+    widths: Sequence[float],
+    *,
+    has_urls: bool,
+    has_creators: bool,
 ) -> PdfRow:
     """Build a work's row. The title is set in the owner's language unless it is the Japanese title."""
     japanese = "" if work.title_ja == work.title else work.title_ja
@@ -193,10 +219,14 @@ def _build_work_row(
     other_titles = f"{japanese} / {english}" if japanese and english else japanese or english
     year = "" if work.year is None else str(work.year)
     text = f"{work.title}\n{other_titles}" if has_creators and other_titles else work.title
+    identifiers = work.identifiers
+    if has_urls:
+        text = "\n".join((text, *filter(is_url, identifiers)))
+        identifiers = tuple(filterfalse(is_url, identifiers))
     title = LocalizedCell(text, owner_language) if owner_language and work.title != work.title_ja else text
     number = f"{work.number} {MARK}" if work.in_published_list else str(work.number)
     row = (number, title, "; ".join(work.creators) if has_creators else other_titles, kind_label, year)
-    return (*row, VALUE_SEPARATOR.join(work.identifiers)) if has_identifiers else row
+    return tuple(compress((*row, VALUE_SEPARATOR.join(identifiers)), widths))
 
 
 def layout_exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[FlowBlock | PageBreak]:

@@ -64,6 +64,7 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     keys = ["count" if len(works) > 1 else "count_one"]
     keys += ["joint", "file"] if any(len(group[0].owners_en) > 1 for group in groups) else ["file"]
     keys += ["marks"] if any(work.in_published_list for work in works) else []
+    has_totals = letter.record["layout"] < 8 or len({work.kind for work in works} - {""}) > 1
     for language in languages:
         intro = ("" if language == "ja" else " ").join(_LABELS[key][language] for key in keys)
         text = intro.format(
@@ -72,8 +73,10 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
             mark=MARK,
             annex=get_annex_letters(letter).published_list,
         )
-        yield build_small_text(text, language, size=9, after=2, keep=True)
-    yield build_totals_table(letter, works)
+        gap = 10 if language == languages[-1] and not has_totals else 2
+        yield build_small_text(text, language, size=9, after=gap, keep=True)
+    if has_totals:
+        yield build_totals_table(letter, works)
     yield build_works_table(letter, [work for group in groups for work in group])
 
 

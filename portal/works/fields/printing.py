@@ -1,0 +1,33 @@
+"""A work's type and URLs as a schedule prints them, from layout 8."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from string import punctuation
+from urllib.parse import quote
+
+from portal.works.fields.cell_text import MAX_URL
+from portal.works.fields.columns import WorkField
+from portal.works.fields.identifier_cells import find_identifiers
+from portal.works.fields.links import get_url_key
+from portal.works.fields.work import WorkKind
+
+
+def get_printed_kind(kind: str) -> str:
+    """Return *kind*, or an empty string for ``other``, which is how lists store an unstated type."""
+    return "" if kind == WorkKind.other else kind
+
+
+def list_printed_identifiers(identifiers: Iterable[str], urls: Iterable[str]) -> tuple[str, ...]:
+    """Return *identifiers*, then each URL or the ID in it, without duplicates.
+
+    A URL is percent-encoded, so that any font can print it. It is left out if it is then too long for a
+    table row, or is not a plain web address, such as one with a password.
+    """
+    printed = list(identifiers)
+    for url in filter(get_url_key, urls):
+        if found := find_identifiers(WorkField.url, url, guess=False)[0]:
+            printed += map(str, found)
+        elif len(encoded := quote(url, safe=punctuation)) <= MAX_URL:
+            printed.append(encoded)
+    return tuple(dict.fromkeys(printed))

@@ -1,0 +1,87 @@
+"""The schedule prints what is known, and a URL only if its owner was told so."""
+
+from dataclasses import replace
+
+import pytest
+
+from portal import db
+from portal.core import layouts
+from portal.letters.issuance import snapshot
+from portal.letters.pdf.page_template import WIDTH, LayoutContext
+from portal.letters.pdf.v5.schedule import layout_schedule
+from portal.letters.record.schedule import ScheduleRow
+from portal.lib.pdf.tables import TableBlock
+from portal.rehearsal.scenario import submit_works_file
+from portal.signoffs.rounds import freezing
+from portal.works.claims.restrictions import _compare_works, restrict_work
+from portal.works.fields.printing import list_printed_identifiers
+from portal.works.fields.work import WorkKind, WorkListing, WorkRow
+from tests.application.small_app import small_app
+from tests.lib.pdf.examples import make_projection
+from tests.support.disclosure import Campaign
+
+URL = "https://herald.example/fees"
+NEWS = f"""Section,Headline,Byline,URL
+Business,Fees to double,Mira Holt,{URL}
+Sport,Regatta returns,Tom Vale,https://herald.example/company-1-inc/regatta
+"""
+
+
+@pytest.mark.parametrize(("layout", "cells"), [(7, "other,,"), (8, f",,{URL}")])
+def test_url_is_listed_only_if_the_signing_form_said_so(tmp_path, database, monkeypatch, layout, cells):
+    monkeypatch.setattr(layouts, "CURRENT", layout)
+    with small_app(tmp_path, database) as app:
+        campaign = Campaign(app)
+        scenario, owner = campaign.scenario, campaign.manager(0)
+        submission = submit_works_file(owner, scenario.campaign_id, NEWS.encode(), "news.csv")
+        scenario.submissions[owner.member_id] = submission
+        campaign.vote()
+        assert ("identifiers and URLs" in campaign.read_as(0)) is (layout == 8)
+        public = campaign.project()
+        assert f"Fees to double,,,{cells},Mira Holt" in public
+        assert "company-1-inc" not in public  # That company signed unnamed.
+
+        frozen = db.read(freezing.preview_issuance, campaign.staff, round_id=scenario.round.id)
+        monkeypatch.setattr(type(frozen.signoffs[0]), "recorded", {"channel": "phone"})
+        assert [
+            work.identifiers for work in db.fetch(snapshot._collect_works, frozen, [owner.member_id])
+        ] == [(), ()]
+
+
+@pytest.mark.parametrize(
+    ("url", "printed"),
+    [
+        ("https://www.imdb.com/title/tt0000001/", ()),
+        ("https://youtu.be/aB3dE6gH9jk", ("YouTube aB3dE6gH9jk",)),
+        ("https://herald.example/港?a=%20", ("https://herald.example/%E6%B8%AF?a=%20",)),
+        ("https://mira@herald.example/", ()),
+        pytest.param(URL + "港" * 200, (), id="too long"),
+    ],
+)
+def test_url_is_printed_once_as_its_id_or_in_ascii(url, printed):
+    assert list_printed_identifiers(["IMDb tt0000001"], [url]) == ("IMDb tt0000001", *printed)
+
+
+def test_url_can_be_taken_back_and_a_type_added_after_signing():
+    signed = WorkRow("Fees", url=URL, consent=WorkListing.public)
+    restriction = _compare_works(signed, replace(signed, url="", kind=WorkKind.article))
+    assert (restriction, restrict_work(signed, restriction).url) == ({"url"}, "")
+
+
+@pytest.mark.parametrize(
+    ("kinds", "totals", "headings"),
+    [
+        ([""], [], ["No.", "Title"]),
+        (["article", ""], [], ["No.", "Title", "Type"]),
+        (["article", "game", ""], ["Article", "Game"], ["No.", "Title", "Type"]),
+        (["article", "game"], ["Article", "Game", "Total"], ["No.", "Title", "Type"]),
+    ],
+)
+def test_empty_columns_and_needless_totals_are_omitted(kinds, totals, headings):
+    letter = LayoutContext(make_projection(languages=("en",)) | {"layout": 8})
+    works = [ScheduleRow(1, ("Elm",), ("Elm",), "Fees", "", "Fees", kind, None, (URL,)) for kind in kinds]
+    *others, table = (block for block in layout_schedule(letter, works) if isinstance(block, TableBlock))
+    assert [row[0] for other in others for row in other.rows] == totals
+    assert [column.head for column in table.columns] == headings
+    assert sum(column.width for column in table.columns) == WIDTH
+    assert table.rows[1][1] == f"Fees\n{URL}"
