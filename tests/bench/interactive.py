@@ -1,4 +1,4 @@
-"""Benchmark what users wait for: Letters, Status, ``rensho --help``, a sign-off and a letter's PDF."""
+"""Benchmark what users wait for: Letters, Status, ``rensho --help`` and a sign-off."""
 
 import json
 import os
@@ -74,9 +74,8 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
         lists = [start(ROOT, "list", small.members, issued) for issued in (many, few)]
         comparisons = [(Goal.letter_list, lists, f"with {few}", {"statements": 1, "s": 2})]
         if released:
-            for goal, *arguments in ((Goal.signoff, "sign", small.members), (Goal.layout, "render")):
-                pair = [start(source, *arguments) for source in (ROOT, released)]
-                comparisons.append((goal, pair, RELEASE, {"s": 1.05}))
+            pair = [start(source, "sign", small.members) for source in (ROOT, released)]
+            comparisons.append((Goal.signoff, pair, RELEASE, {"s": 1.05}))
             for goal, size in sizes.items():
                 builders[goal].wait_until_ready()
                 # Both sides get a new process, so that neither has the memory of building the data.
@@ -84,7 +83,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
                 pair = [start(source, *arguments, copy_of=builders[goal].data) for source in (ROOT, released)]
                 comparisons.append((goal, pair, RELEASE, {"s": 0.8, "KB": 0.6}))
         else:
-            yield from (Unmeasured(goal, MISSING) for goal in (*sizes, Goal.signoff, Goal.layout))
+            yield from (Unmeasured(goal, MISSING) for goal in (*sizes, Goal.signoff))
         for _, pair, *_ in comparisons:
             for worker in pair:
                 worker.wait_until_ready()

@@ -5,7 +5,6 @@ Prints a line when it is ready, then one measurement as JSON for each line that 
 """
 
 import gc
-import itertools
 import json
 import pickle
 import re
@@ -23,14 +22,13 @@ from flask import Flask
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.assurance import Assurance
-from portal.letters.pdf.letter import render_letter_pdf
 from portal.members import service as members
 from portal.notifications import mailer
 from portal.notifications.models import Message
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.works.claims.open_count import refresh_claim_counts
-from tests.bench import association, letters, link_load
+from tests.bench import association, link_load
 from tests.bench.measurement import time_call
 from tests.bench.query_counter import commit_unrelated_write, count_queries
 from tests.faults.clients import hidden_fields
@@ -119,13 +117,7 @@ def _sign_by_link(app: Flask, companies: int) -> Measurements:
         yield {"s": time_call(partial(sign, number))}
 
 
-def _render_letter(_app: Flask) -> Measurements:
-    """Render a different letter each time, in this version's newest layout."""
-    for number in itertools.count():
-        yield {"s": time_call(partial(render_letter_pdf, *letters.example(0, number)))}
-
-
-ACTIONS = {"status": _load_status, "list": _load_letter_list, "sign": _sign_by_link, "render": _render_letter}
+ACTIONS = {"status": _load_status, "list": _load_letter_list, "sign": _sign_by_link}
 
 
 def main(action: str, folder: str, *numbers: str) -> None:

@@ -39,6 +39,19 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     copy_typst_assets(folder)
     yield _measure_short_letter(folder, trial=trial)
     yield _measure_long_letter(folder, trial=trial)
+    yield _measure_layout(trial=trial)
+
+
+def _measure_layout(*, trial: bool) -> Row:
+    """Render one letter with a schedule in the current layout and in the one before it."""
+    record, schedule = example(4 if trial else 500)
+    current, previous = time_interleaved(
+        lambda: pdf_letter.render_letter_pdf(record, schedule),
+        lambda: pdf_letter.render_letter_pdf(record | {"layout": LAYOUT - 1}, schedule),
+        times=1 if trial else 31,
+        warm=not trial,
+    )
+    return Row(Goal.layout, current, 1.05, f"layout {LAYOUT - 1}", previous)
 
 
 def _measure_short_letter(folder: Path, *, trial: bool) -> Row:
