@@ -206,6 +206,14 @@ def test_company_that_removed_its_name_is_not_shown_as_a_creator():
     assert not schedule.search("青葉")
 
 
+def test_url_that_names_a_removed_company_is_not_shown():
+    urls = ("https://elm.example/mist", "https://elm.example/aoba-films/mist")
+    row = ScheduleRow(1, ("Elm",), ("Elm",), "Mist", "", "", "", None, urls)
+    source = public_schedule._Source("digest", False, frozenset(), 1, frozenset({"Aoba Films"}), False)
+    schedule = public_schedule._read_sources({"digest": write_schedule([row])}, (source,))
+    assert schedule.rows[0].identifiers == urls[:1]
+
+
 def test_work_is_left_out_if_any_of_its_owners_is_excluded():
     owners = [("Ash", "Elm | Oak"), ("Elm | Oak",), ("Ash",), ("Elm | Oakwood",)]
     data = write_schedule(ScheduleRow(1, names, names, "Title", "", "", "film", None, ()) for names in owners)

@@ -17,6 +17,7 @@ from portal.letters.preflight.findings import PASSAGE, Finding
 from portal.letters.record import editions
 from portal.letters.record.disclosure import Disclosure, Effect, find_disclosures
 from portal.letters.record.omissions import omit_exhibit_urls
+from portal.letters.record.schedule import get_url_words, is_url
 from portal.letters.record.schema import EditionKind, ScheduledWork
 from portal.letters.record.supporters import list_all_named
 from portal.lib.mentions import Mention, Term
@@ -52,8 +53,12 @@ class PassageReview:
         findings = [*self._check_promises(), *self._check_text()]
         if not uses_frozen_search(self.full):
             creators = {name for work in self.works for name in work.creators}
+            urls = {
+                url: get_url_words(url) for work in self.works for url in filter(is_url, work.identifiers)
+            }
+            texts = {name: name for name in creators} | urls
             redacted["creators"] = {
-                edition.value: sorted(filter(terms.names.find, creators))
+                edition.value: sorted(value for value, text in texts.items() if terms.names.find(text))
                 for edition, terms in self.terms.items()
             }
             findings += [*self._omit_exhibit_fields(), *self._omit_signer_details()]
