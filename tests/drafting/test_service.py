@@ -12,6 +12,7 @@ from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
 from portal.drafting.text.redline import DiffKind
 from portal.drafting.working_copy import StaleTextError
+from portal.members import service as members
 from portal.notifications import delivery, mailer
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, DUE, EXAMPLE, LATER, build_scenario
@@ -263,3 +264,11 @@ def test_a_campaign_without_works_lists_gets_no_reference_to_a_schedule(scenario
         "Schedule"
         not in db.read(working_copy.get_working_copy, scenario.staff, letter_id=letter.id)["en"].text
     )
+
+
+def test_template_letter_of_a_us_association_has_us_form(scenario):
+    db.run(members.update_association_settings, scenario.staff, choices={"country": "US"}, shown="")
+    brief = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).brief
+    letter = db.run(drafting.create_letter, scenario.staff, campaign_id=scenario.campaign_id, brief=brief)
+    drafts = db.read(working_copy.get_working_copy, scenario.staff, letter_id=letter.id)
+    assert "Sincerely," in drafts["en"].text
