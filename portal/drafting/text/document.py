@@ -109,6 +109,11 @@ class Block:
         return self.kind is BlockKind.cell
 
     @property
+    def has_caption(self) -> bool:
+        """Whether an image's description is more than the placeholder from an import, such as "Image 1"."""
+        return not re.fullmatch(r"(Image |画像)\d+", self.text)
+
+    @property
     def is_blank(self) -> bool:
         """Whether the block can be left out. An empty cell and an image without a description cannot."""
         return not (self.text or self.is_cell or self.image)

@@ -243,3 +243,14 @@ def test_japanese_name_in_the_signature_block_breaks_between_words():
 def test_typed_name_is_signed_in_the_script_of_the_text():
     record = make_record(countersignatures=[OFFICER | {"typed": "森 葵"}])
     assert "AoiMoriAoiMoriChair" in "".join(read_pages(record))
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("layout", "text", "is_printed"),
+    [(7, "Image 1", True), (8, "Image 1", False), (8, "画像2", False), (8, "Image 1: sales", True)],
+)
+def test_placeholder_description_is_not_a_caption(layout, text, is_printed):
+    record = make_image_record() | {"layout": layout}
+    record["sections"]["en"][0]["blocks"][0]["text"] = text
+    assert (text.replace(" ", "") in "".join(read_pages(record, [read_image(PNG)]))) == is_printed

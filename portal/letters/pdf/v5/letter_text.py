@@ -103,8 +103,12 @@ class LetterText(TextLayout):
     def _layout_node(self, section: Section, node: Node, following: Node | None) -> Iterator[FlowBlock]:
         match node:
             case Block(image=BodyImage() as body_image):
-                yield self._build_image(body_image, strip_markup(node.text))
-                yield self._build(node.text, size=9.0, align="centre", indent=self._margin, after=11.0)
+                figure = self._build_image(body_image, strip_markup(node.text))
+                if self._letter.layout >= 8 and not node.has_caption:
+                    yield replace(figure, after=11.0, keep=False)
+                else:
+                    yield figure
+                    yield self._build(node.text, size=9.0, align="centre", indent=self._margin, after=11.0)
             case Block(kind=BlockKind.enclosure):
                 yield self._build(node.text, justify=False, after=2.0)
             case _:
