@@ -15,6 +15,7 @@ from portal.correspondence.chronology import get_chronology
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
+from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from portal.dashboard.status_page import get_round_status_page
 from portal.drafting.follow_ups import create_follow_up_letter
@@ -256,7 +257,16 @@ def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued
         "We ask you to consider the matters raised in our letter and to reply in writing by 1 September 2027.",
         "Yours,",
     ]
-    assert "Product" not in render(documents.build_regulator_letter(case))
+    draft = render(documents.build_regulator_letter(case))
+    assert "Product" not in draft
+    assert "set out the matter as follows.\n“Old.”\n\nOur request" in draft
+
+
+def test_complaint_is_quoted_without_japanese_courtesies():
+    lines = ("時下ますますご清栄のこととお慶び申し上げます。", "「新料金」に反対します。", "記")
+    sections = build_sections(Block("", BlockKind.paragraph, line) for line in lines)
+    letter = Document(("ja",), "ja", {"ja": "料金"}, {"ja": sections}).as_json()
+    assert [text.render("ja") for text in quote_complaint(letter)] == ["「『新料金』に反対します。」"]
 
 
 def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):

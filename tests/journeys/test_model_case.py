@@ -63,6 +63,14 @@ HISTORY = {
         2026年12月24日 {SECOND}を発行
         2026年12月24日 {SECOND}を発送""",
 }
+EXCHANGES = {
+    language: re.sub(r"\n.*(?:issued|published|を発行|を公開)", "", lines)
+    for language, lines in HISTORY.items()
+}
+COMPLAINT = {
+    "en": "16 November 2026\ncopyright\n30 September 2026\ngenerates video\n2 October 2026",
+    "ja": "2026年11月16日\n著作権\n2026年9月30日\n動画を生成する\n2026年10月2日",
+}
 OUTCOMES = {
     "en": f"""
         Demand 1 of {FIRST}: “Stop using
@@ -276,21 +284,23 @@ def _check_letters(case: ModelCase, first: str, second: str) -> None:
 
 def _check_drafts(case: ModelCase) -> None:
     for purpose, parts, named in (
-        ("regulator", (TODAY, LETTERS, HISTORY, OUTCOMES, ENCLOSURES), [NAMED]),
-        ("statement", (TODAY, LETTERS, HISTORY, OUTCOMES), [NAMED]),
+        ("regulator", (TODAY, COMPLAINT, LETTERS, EXCHANGES, OUTCOMES, ENCLOSURES), [NAMED]),
+        ("statement", (TODAY, COMPLAINT, LETTERS, EXCHANGES, OUTCOMES), [NAMED]),
         ("terms", (TODAY, HISTORY), [NAMED, DISCREET]),
     ):
         with zipfile.ZipFile(io.BytesIO(case.download_draft(purpose))) as docx:
             text = normalize_text("|".join(lxml.etree.fromstring(docx.read("word/document.xml")).itertext()))
-        _assert_account(text, "\n".join(part[language] for language in ("en", "ja") for part in parts))
+        _assert_account(text, "\n".join(part[language] for language in ("ja", "en") for part in parts))
         assert _list_named(text) == named
-        assert text.count("FableVideo2") == 2
+        assert text.count("|FableVideo2|") == 2
         assert not re.search(f"非公式|別件|当社作品|{REPLY}", text)
 
 
 def _check_press_statement(case: ModelCase) -> None:
     text = normalize_text(Visitor(case.app).open(f"/letters/{FIRST}/press").text)
     assert set(_DATE.findall(text)) == {
+        "30September2026",
+        "2026年9月30日",
         "16November2026",
         "2026年11月16日",
         "18December2026",

@@ -18,6 +18,7 @@ from portal.core.i18n.stamps import localize_stamp
 from portal.core.statements import is_statement
 from portal.correspondence.chronology import Chronology
 from portal.correspondence.demand_status import Assessment, DemandStatus
+from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.narrative import (
     format_day,
     is_answer_missing,
@@ -118,6 +119,7 @@ def build_public_statement(case: EscalationCase) -> Document:
         position = msg("We stand by our letter and remain open to dialogue.")
     parts = [
         (_UNTITLED, _list_date_and_sender(case)),
+        _build_complaint_part(case),
         *_build_background(case),
         _build_outcome_part(case),
         (msg("Our position"), [position]),
@@ -161,6 +163,7 @@ def build_regulator_letter(case: EscalationCase) -> Document:
         ]
     parts = [
         (_UNTITLED, head),
+        _build_complaint_part(case),
         (msg("Our request"), request),
         *_build_background(case),
         _build_outcome_part(case),
@@ -386,6 +389,16 @@ def _list_date_and_sender(case: EscalationCase) -> list[LazyMessage]:
     return [format_day(case.today), sender] if case.today else [sender]
 
 
+def _build_complaint_part(case: EscalationCase) -> DocumentPart:
+    first = (case.letters or [case])[0]  # A follow-up does not repeat the facts.
+    introduction = msg(
+        "Our letter of %(day)s to %(addressee)s, “%(subject)s”, set out the matter as follows.",
+        **first.placeholders,
+    )
+    quotations = quote_complaint(first.letter)
+    return msg("Our complaint"), [introduction, *quotations] if quotations else []
+
+
 def _build_background(case: EscalationCase, *, with_letters: bool = True) -> list[DocumentPart]:
     letters = case.letters or [case]
     products = {str(each.brief.product.names): each.brief.product.names for each in letters if each.brief}
@@ -393,7 +406,7 @@ def _build_background(case: EscalationCase, *, with_letters: bool = True) -> lis
     return [
         (msg("Product concerned"), [multilingual_message(names) for names in products.values()]),
         (msg("Our correspondence"), summaries),
-        (msg("Course of events"), list(iter_history(case.chronology))),
+        (msg("Course of events"), list(iter_history(case.chronology, exchanges_only=with_letters))),
     ]
 
 
@@ -487,10 +500,11 @@ def _iter_part_entries(parts: Sequence[DocumentPart], language: str) -> Iterator
 def _build_document(case: EscalationCase, title: LazyMessage, parts: Sequence[DocumentPart]) -> Document:
     """Assemble a document, omitting sections that have no paragraphs.
 
-    It has a Japanese text only if the letter or the association's name does.
+    It has a Japanese text only if the letter or the association's name does. The prevailing text is first.
     """
     has_japanese = "ja" in (*case.letter["languages"], *case.letter["association"]["names"])
-    languages = LANGUAGES if has_japanese else ("en",)
+    both = LANGUAGES[::-1] if case.letter["prevails"] == "ja" else LANGUAGES
+    languages = both if has_japanese else ("en",)
     stamp = localize_stamp("予行 / REHEARSAL ", languages) if case.letter["rehearsal"] else ""
     sections = {language: build_sections(_iter_part_entries(parts, language)) for language in languages}
     return Document(languages, languages[0], {tag: stamp + title.render(tag) for tag in languages}, sections)

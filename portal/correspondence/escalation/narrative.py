@@ -16,8 +16,12 @@ def format_day(day: date) -> LazyMessage:
     return multilingual_message({language: format_western_date(day, language) for language in ("en", "ja")})
 
 
-def iter_history(chronology: Chronology | None) -> Iterator[LazyMessage]:
-    """Yield a dated line for each event. Deadlines are left to `iter_demand_history`."""
+def iter_history(chronology: Chronology | None, *, exchanges_only: bool = False) -> Iterator[LazyMessage]:
+    """Yield a dated line for each event. Deadlines are left to `iter_demand_history`.
+
+    *exchanges_only* also omits when each letter was issued and published.
+    """
+    omitted = {"deadline", "issued", "published"} if exchanges_only else {"deadline"}
     seen = set()
     for event in chronology.external_events if chronology else ():
         line = msg("%(day)s: %(event)s", day=format_day(event.at.date()), event=event.message)
@@ -27,7 +31,7 @@ def iter_history(chronology: Chronology | None) -> Iterator[LazyMessage]:
             if outcome is not Assessment.unanswered
         ]:
             line = msg("%(event)s (%(outcomes)s)", event=line, outcomes=join_messages(outcomes))
-        if event.kind != "deadline" and str(line) not in seen:  # Each address has its own delivery.
+        if event.kind not in omitted and str(line) not in seen:  # Each address has its own delivery.
             seen.add(str(line))
             yield line
 

@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable, Mapping
 from datetime import date
 from functools import partial
+from typing import Final
 
 from sqlalchemy.orm import Session
 
@@ -16,6 +17,7 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_
 from portal.core.i18n.stamps import localize_stamp
 from portal.correspondence import demand_status
 from portal.correspondence.escalation import documents, narrative
+from portal.correspondence.escalation.complaint import quote_complaint
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.text.inline import escape_inline
 from portal.drafting.tracked_requests import mark_demands
@@ -26,6 +28,8 @@ from portal.letters.installation import Installation
 from portal.letters.press_text import PressText, drop_withheld_lines, find_press_text
 from portal.letters.register.addenda import LetterAddenda
 from portal.members import service as members
+
+_LEAD_PARAGRAPHS: Final = 3
 
 
 def build_public_case(page: PublicLetterPage) -> documents.EscalationCase:
@@ -51,6 +55,8 @@ def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: b
         lines = [msg("%(association)s sends a letter to %(addressee)s: “%(subject)s”", **values)]
     else:
         lines = [msg("%(association)s publishes a letter to %(addressee)s: “%(subject)s”", **values)]
+    if lead := quote_complaint(page.projection)[:_LEAD_PARAGRAPHS]:
+        lines += [msg("%(association)s writes: %(quotation)s", quotation=lead[0], **values), *lead[1:]]
     demands = demand_status.extract_demands(mark_demands(session, page.issue.letter_id, page.projection))
     if demands and not page.issue.is_statement:
         lines.append(
