@@ -45,7 +45,8 @@ from portal.notifications.mailer import PermanentMailError
 
 MAX_ADDRESSES: Final = 20
 """The limit for To and Cc together."""
-_MAX_SUBJECT_LENGTH: Final = 500
+_MAX_SUBJECT_LENGTH: Final = 700
+"""Fits a letter's longest subject with its reference number."""
 
 
 @dataclass(frozen=True)

@@ -54,6 +54,13 @@ def test_relabelled_parts_update_letter_text_and_fields_not_edited_by_user(user,
     assert "Tom Weir" not in user.client.get(user.response.location.replace("signers", "edit")).text
 
 
+def test_menus_are_collapsed_unless_a_guess_is_doubtful_or_being_corrected(user):
+    assert "Change the parts" in user.start(text=FINISHED).page
+    assert "<s>4 May 2026</s>" in user.page
+    assert "Change the parts" not in user.submit(200, update="1").page
+    assert "Change the parts" not in user.start(text=f"Hearing, 1 June 2026\n\n{FINISHED}").page
+
+
 def test_typed_recipient_overrides_detected_recipient_and_postal_address(user):
     addressee, _text = user.start(text=FINISHED, addressee="Ministry").submit().read_letter()
     assert (addressee["names"], addressee["address"]) == ({"en": "Ministry"}, {"en": []})

@@ -62,7 +62,7 @@ class Opening(RequestModel):
     accept_typed_signatories: Annotated[
         bool,
         Field(
-            description="What to do if the text seems to end with a typed signature or list of signatories. "
+            description="What to do if the text seems to contain a typed signature or list of signatories. "
             "If true, signing opens and `notices` quotes the lines. If false, the response is 409."
         ),
     ] = True

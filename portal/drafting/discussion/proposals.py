@@ -157,7 +157,11 @@ def _validate_change(text: ParsedText, change: TextChange) -> None:
         problem = next(filter(None, (check_block_text(text.strip()) for text in texts or [""])), None)
     elif change.kind is ChangeKind.reword:
         # Strip first: one imported change may leave a space that another one removes.
-        problem = (check_block_text if change.place[1] else check_heading_text)(after.strip())
+        problem = (
+            check_block_text(after.strip())
+            if change.place[1]
+            else check_heading_text(after.strip(), is_subject=not change.place[0])
+        )
     if change.kind is ChangeKind.reword and before == after and change.deadline is None:
         problem = msg("The proposed wording is the same as the current wording.")
     if problem is not None:

@@ -334,7 +334,11 @@ class AcceptedText:
             after = apply_to_source(passage.source, change)
             if after == passage.source and change.deadline is None:  # The same text was retyped.
                 continue
-            problem = (check_block_text if passage.kind.is_block else check_heading_text)(after.strip())
+            problem = (
+                check_block_text(after.strip())
+                if passage.kind.is_block
+                else check_heading_text(after.strip(), is_subject=passage.kind is PassageKind.subject)
+            )
             if problem is None:
                 yield number, ImportedChange(passage.language, change, author)
             else:

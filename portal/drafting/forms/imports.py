@@ -73,6 +73,12 @@ class ImportForm(Form):
         return bool(self.detected.raw_data)
 
     @property
+    def shows_labels(self) -> bool:
+        """Whether the parts page opens with its menus: a guess is doubtful, or the user is correcting one."""
+        blocks = self.pending.assignments if self.pending else ()
+        return self.was_reviewed or not blocks or any(block.is_doubtful for block in blocks)
+
+    @property
     def shown_values(self) -> dict[str, str]:
         """The values that the submitted page had detected, by field name."""
         return dict(parse_qsl(request.form.get("detected", "")))

@@ -28,7 +28,7 @@ from portal.drafting.imports.reader import FILE_SUFFIXES, ImportedLetter, build_
 from portal.drafting.imports.service import list_losses, set_subject
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.text.blocks import list_entries
-from portal.drafting.text.document import MAX_LINE
+from portal.drafting.text.document import MAX_SUBJECT
 from portal.drafting.text.plain_text import MAX_SOURCE, parse_source
 from portal.web.context import current_language
 from portal.web.jinja.filters import get_date_style, get_localized_language_name
@@ -97,7 +97,7 @@ class NewLetterForm(ImportForm):
     """What pasting into the editor changed, as URL-encoded pairs of a `Loss` and the affected text."""
     file = FileField(_l("Letter file"), render_kw={"accept": ",".join(FILE_SUFFIXES)})
     copy = SelectField(_l("Earlier letter"), validators=[Optional()], validate_choice=False)
-    subject = StringField(_l("Subject"), validators=[Length(max=MAX_LINE)])
+    subject = StringField(_l("Subject"), validators=[Length(max=MAX_SUBJECT)])
 
     def offer_copies(self, act: Actor) -> None:
         """List the letters that can be copied, and remove the option if there are none."""

@@ -29,7 +29,7 @@ from portal.drafting.imports.parts import (
 )
 from portal.drafting.imports.passages import Passage, split_passages
 from portal.drafting.text.blocks import Entry, Heading
-from portal.drafting.text.document import MAX_LINE, Block, BlockKind
+from portal.drafting.text.document import MAX_LINE, MAX_SUBJECT, Block, BlockKind
 from portal.drafting.text.inline import normalize_inline
 
 _MAX_HEAD: Final = 120
@@ -166,7 +166,7 @@ def _resolve_parts(groups: Sequence[_Group], parts: Sequence[Part]) -> list[tupl
             is_possible = first.is_line
         if not is_possible:
             part = Part.body
-        elif part is Part.subject and len(_join_subject(subject + group)) > MAX_LINE:
+        elif part is Part.subject and len(_join_subject(subject + group)) > MAX_SUBJECT:
             part = Part.reference if Part.salutation in parts[number:] else Part.body
         elif part is Part.subject:
             subject += group
@@ -177,11 +177,12 @@ def _resolve_parts(groups: Sequence[_Group], parts: Sequence[Part]) -> list[tupl
 def _join_subject(passages: Sequence[Passage]) -> str:
     """Join the lines of a subject. A dash sets off a subtitle, and a label that the PDF prints is dropped."""
     subject, block = "", None
+    is_labelled = any(conventions.SUBJECT_LABEL.match(passage.line) for passage in passages[:1])
     for passage in passages:
         text = conventions.close_up(passage.text)
         label = conventions.SUBJECT_LABEL.match(text) or conventions.AMBIGUOUS_SUBJECT_LABEL.match(text)
         is_subtitle = passage.block != block and subject[-1:].isalnum() and text[0].isupper()
-        subject += (" – " if is_subtitle else " ") + (
+        subject += (" – " if is_subtitle and not is_labelled else " ") + (
             text[label.end() :] if label and label["printed"] else text
         )
         block = passage.block

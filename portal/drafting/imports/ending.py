@@ -11,8 +11,9 @@ from portal.drafting.imports import conventions
 from portal.drafting.imports.parts import AFTER_SIGNATURE, Part, match_part
 from portal.drafting.imports.passages import Passage, split_passages
 from portal.drafting.text.blocks import LIST_KINDS, list_entries
-from portal.drafting.text.document import BlockKind, Section
+from portal.drafting.text.document import Block, BlockKind, Section
 
+_MAX_CONTACT_LINES: Final = 6
 _ENDING_PATTERNS: Final = (
     (conventions.SIGNATORIES_LABEL, Part.signatories),
     (conventions.COPY_LABEL, Part.copy),
@@ -174,21 +175,23 @@ def _get_next_part(current: Part, passages: Sequence[Passage]) -> Part:
 
 
 def find_typed_signatories(sections: Sequence[Section]) -> list[str]:
-    """Return the lines of a signature block or a list of signatories typed at the end of a letter.
+    """Return the lines of a signature block or a list of signatories typed into a letter.
 
-    The result is only confirmed, never removed, so it needs less evidence than the import. It includes
-    any names next to the last paragraph of the body or after it, even if the text introduces them as
-    something else, and a closing of several lines.
+    The result is only confirmed, never removed, so it needs less evidence than the import. It includes a
+    run of organisations or job titles anywhere, any names next to the last paragraph of the body or after
+    it, and a closing of several lines. Labelled contact details do not count.
     """
     passages = split_passages(list_entries(sections))
     parts = guess_ending(passages)
     typed_indexes = {n for n, part in enumerate(parts) if part in {Part.signature, Part.signatories}}
     paragraphs = [n for n, p in enumerate(passages) if parts[n] is Part.body and not _may_list_names(p)]
-    ending = range(max(paragraphs[:-1], default=0), len(passages))
+    ending = max(paragraphs[:-1], default=0)
+    candidates = {n for n, p in enumerate(passages) if _may_list_names(p)} - _find_contact_details(passages)
     for run in (
-        list(run) for is_short, run in groupby(ending, lambda n: _may_list_names(passages[n])) if is_short
+        list(run) for is_short, run in groupby(range(len(passages)), candidates.__contains__) if is_short
     ):
-        if conventions.has_names([line for n in run for line in passages[n].lines]):
+        lines = [line for n in run for line in passages[n].lines]
+        if _has_several_signers(lines) or (run[0] >= ending and conventions.has_names(lines)):
             typed_indexes.update(run)
     if len(closing := [n for n, p in enumerate(passages) if p.kind is BlockKind.closing]) > 1:
         typed_indexes.update(closing)
@@ -200,12 +203,34 @@ def find_typed_signatories(sections: Sequence[Section]) -> list[str]:
     ]
 
 
+def _find_contact_details(passages: Sequence[Passage]) -> set[int]:
+    """Return the indexes from each label such as "Press contact" to the address or number below it."""
+    indexes: set[int] = set()
+    for start in (n for n, p in enumerate(passages) if conventions.NOTE_LABEL.match(p.line)):
+        lines = takewhile(lambda p: p.is_line, passages[start : start + _MAX_CONTACT_LINES])
+        ends = [n + 1 for n, p in enumerate(lines, start) if p.has(conventions.CONTACT)]
+        indexes.update(range(start, max(ends, default=start)))
+    return indexes
+
+
+def _has_several_signers(lines: Sequence[str]) -> bool:
+    """Return True if *lines* have more than one name with a legal form or job title."""
+    names = (line for line in lines if conventions.count_lowercase_words(line) < 2)
+    items = (item for name in names for item in re.split("[,;、]", name))
+    return sum(conventions.SENDER.search(item) is not None for item in items) > 1
+
+
+def _has_figures(passage: Passage) -> bool:
+    """Return True for a table with numbers outside its first column, which may only count the rows."""
+    return any(isinstance(e, Block) and e.column and re.match(r"\W*\d", e.text) for e in passage.entries)
+
+
 def _may_list_names(passage: Passage) -> bool:
     """Return True unless *passage* is running text, a heading, a numeric table, a formula or a label."""
     return not (
         passage.kind in {None, BlockKind.image, BlockKind.legend, BlockKind.reference, BlockKind.salutation}
         or (passage.is_prose and not passage.has(conventions.SIGNED_BY))
-        or _is_numeric_table(passage)
+        or (_has_figures(passage) and not _has_several_signers(passage.lines))
         or conventions.is_closing(passage.line)
         or conventions.ENCLOSURE_LABEL.match(passage.line)
         or conventions.COPY_LABEL.match(passage.line)

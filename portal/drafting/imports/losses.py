@@ -20,7 +20,7 @@ MAX_EXAMPLE_LENGTH: Final = 300
 
 _RAISED: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
 _LOWERED: Final = str.maketrans("0123456789", "₀₁₂₃₄₅₆₇₈₉")
-_ORDINAL: Final = re.compile(r"\s*(?:st|nd|rd|th|er|re|e|ème|o|a|[®™])?\s*")
+_ORDINAL: Final = re.compile(r"\s*(?:st|nd|rd|th|er|re|e|ème|o|a|[®™,])?\s*")
 
 
 class Loss(StrEnum):

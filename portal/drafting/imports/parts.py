@@ -66,6 +66,7 @@ PART_LABELS: Final[Mapping[Part, LazyMessage]] = {
     Part.signatories: msg("Typed signatories"),
 }
 
+_DOCKET_NUMBER: Final = re.compile(r"[A-Z]{2}[-–]\d")
 _HEAD_PATTERNS: Final = (
     (conventions.SUBJECT_LABEL, Part.subject),
     (conventions.DATE, Part.date),
@@ -176,9 +177,29 @@ def guess_head(passages: Sequence[Passage]) -> list[Part]:
             end += 1
     language = detect_language(" ".join(passage.text for passage in passages[end:]))
     recipient = address or _find_recipient(head[:end], known_parts, bool(salutation), language)
+    if salutation:
+        known_parts |= _continue_subject(head, recipient)
     parts = list(_guess_addresses(head[:end], known_parts, bool(salutation), recipient))
     greeting = Part.body if Part.body in parts else Part.salutation
     return parts + [greeting] * len(salutation) + [Part.subject] * has_late_subject
+
+
+def _continue_subject(head: Sequence[Passage], recipient: range) -> dict[int, Part]:
+    """Return the parts of the unlabelled lines between a labelled subject and the salutation.
+
+    The subject runs to the next label, and later lines are references. Return nothing if the lines may be an
+    address that has not appeared above the subject.
+    """
+    labelled = _match_head(head)
+    start = next((n for n, part in labelled.items() if part is Part.subject), len(head))
+    below = [n for n in range(start, len(head)) if n not in labelled and head[n].is_line]
+    if any(conventions.ADDRESSED.match(head[n].line) and head[n].line[0].isupper() for n in below) or (
+        start not in recipient
+        and any(head[n].has(conventions.SENDER) or head[n].has(conventions.CONTACT) for n in below)
+    ):
+        return {}
+    stop = next((n for n, part in labelled.items() if n > start and part is not Part.subject), len(head))
+    return {n: Part.subject if n < stop else Part.reference for n in below if n < stop or start in recipient}
 
 
 def measure_address(passages: Sequence[Passage]) -> int:
@@ -231,6 +252,8 @@ def _find_body(passages: Sequence[Passage]) -> int:
 
 def _match_head_line(passage: Passage) -> Part | None:
     part = match_part(passage, _HEAD_PATTERNS)
+    if part is Part.delivery and (passage.has(conventions.REFERENCE) or passage.has(_DOCKET_NUMBER)):
+        return Part.reference
     return None if part is Part.recipient and "。" in passage.line else part
 
 

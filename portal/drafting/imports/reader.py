@@ -21,6 +21,7 @@ from portal.drafting.imports.losses import Body, ImportNotice, Loss, summarize_l
 from portal.drafting.imports.markdown import read_markdown, read_plain_text
 from portal.drafting.imports.notes import report_changed_notes
 from portal.drafting.imports.parts import Assignment, Part
+from portal.drafting.imports.replaced_losses import drop_replaced_losses
 from portal.drafting.imports.source_text import scan_docx, scan_text
 from portal.drafting.text.blocks import (
     Entry,
@@ -181,7 +182,7 @@ def build_letter(
     images = {body_image.file: body.images[body_image.file] for body_image in body_images}
     return ImportedLetter(
         texts,
-        summarize_losses(body.losses),
+        summarize_losses(drop_replaced_losses(body.losses, letter_parts.assignments)),
         assignments=letter_parts.assignments,
         recipient_lines=letter_parts.recipient_lines,
         copies=letter_parts.copies,

@@ -23,7 +23,7 @@ from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.models import Letter
 from portal.drafting.service import LetterView
 from portal.drafting.text.blocks import list_entries
-from portal.drafting.text.document import LANGUAGE, BlockKind, Document
+from portal.drafting.text.document import LANGUAGE, MAX_SUBJECT, BlockKind, Document
 from portal.drafting.text.plain_text import parse_document
 from portal.lib.storage.store import FileStore
 
@@ -33,7 +33,11 @@ def require_parts(imported: ImportedLetter, parts: Sequence[Part] | None) -> Imp
     problems = [
         FieldError(
             msg("Block %(n)s", n=number),
-            msg("This block cannot be labelled “%(part)s”. Select another label.", part=PART_LABELS[part]),
+            msg("The subject must be plain text of %(most)s characters or fewer.", most=MAX_SUBJECT)
+            if part is Part.subject
+            else msg(
+                "This block cannot be labelled “%(part)s”. Select another label.", part=PART_LABELS[part]
+            ),
         )
         for number, (assignment, part) in enumerate(zip(imported.assignments, parts or (), strict=False), 1)
         if assignment.part is not part

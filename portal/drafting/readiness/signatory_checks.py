@@ -20,7 +20,7 @@ def check_typed_signatories(document: Document) -> Iterator[CheckResult]:
     for language in document.languages:
         if lines := find_typed_signatories(document.sections[language]):
             message = msg(
-                "The text seems to end with a typed signature or list of signatories: “%(lines)s”. It will "
+                "The text seems to contain a typed signature or list of signatories: “%(lines)s”. It will "
                 "be printed as it is, whoever signs. The actual signatories are added automatically.",
                 lines=" / ".join(lines[:_MAX_QUOTED_LINES]) + (" …" if lines[_MAX_QUOTED_LINES:] else ""),
             )

@@ -16,6 +16,7 @@ from portal.drafting.text.document import (
     MAX_IMAGES,
     MAX_LINE,
     MAX_SECTIONS,
+    MAX_SUBJECT,
     MAX_TEXT,
     MAX_TOTAL,
     Block,
@@ -81,9 +82,9 @@ def check_block_text(text: str) -> LazyMessage | None:
     return _check_printable(text.replace("\n", " "), MAX_TEXT)
 
 
-def check_heading_text(text: str) -> LazyMessage | None:
+def check_heading_text(text: str, *, is_subject: bool = False) -> LazyMessage | None:
     """Return an error message if *text* cannot be a subject or heading, otherwise None."""
-    return _check_printable(text, MAX_LINE)
+    return _check_printable(text, MAX_SUBJECT if is_subject else MAX_LINE)
 
 
 def _check_printable(text: str, max_length: int) -> LazyMessage | None:
@@ -97,7 +98,7 @@ def _check_block(block: Block) -> LazyMessage | None:
 
 
 def _find_text_errors(document: Document, language: str) -> Iterator[FieldError]:
-    problems = [(f"{language}/subject", check_heading_text(document.subject[language]))]
+    problems = [(f"{language}/subject", check_heading_text(document.subject[language], is_subject=True))]
     for position, section in enumerate(document.sections[language]):
         if section.heading or position:
             problems.append((f"{language}/{section.id}", check_heading_text(section.heading)))

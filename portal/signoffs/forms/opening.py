@@ -92,7 +92,7 @@ class RoundTermsForm(Form):
     officers_needed = IntegerField(
         _l("Countersignatures required"), default=1, validators=[InputRequired(), NumberRange(min=1, max=20)]
     )
-    accept_typed_signatories = BooleanField(_l("Keep the typed names at the end of the text"))
+    accept_typed_signatories = BooleanField(_l("Keep the typed names in the text"))
 
     earlier_condition: Mapping[str, Any] | None = None
     """The condition that the rule editor starts from, if `prefill_from` was called."""

@@ -158,6 +158,7 @@ def show_vote_opening(director: Director) -> None:
         file = {"name": "letter.txt", "mimeType": "text/plain", "buffer": FINISHED.encode()}
         walker.page.locator("main input[name=file]").set_input_files(file)
         check_navigation(walker, walker.page.locator("main .actions button").click, "parts", status=200)
+        walker.page.locator("details:has(.parts) > summary").click()
         assert walker.page.locator("[name=part_1]").input_value() == "date"
         walker.page.goto(director.site.url + path)
         check_navigation(walker, walker.page.locator("main button[name=check]").click, f"{path} checked")

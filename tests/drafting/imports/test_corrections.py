@@ -37,7 +37,7 @@ def read(*blocks, edits=()):
         (["9 May 2027", "Una Pike", "Grain Inspector", BODY], [1, 2]),
         (["# Para Ana Trigo", "Ministra de Comercio", "Señora Ministra,", BODY], [0]),
         (["Nous demandons un délai.", "Signataires :", "Luc Blé, meunier"], [1, 2]),
-        (["Re: Grain", "sent ahead of the hearing", "Dear Sirs,", BODY], [1]),
+        (["# Grain", "9 May 2027", "sent ahead of the hearing", "Dear Sirs,", BODY], [2]),
         (["The Honorable Una Pike The Honorable Al Roe", "Dear Senators:", BODY], [0]),
         (["Gdynia, 9 września 2027 r", "Szanowni Państwo,", BODY], [0]),
         (["Grain First", "9 May 2027", "Trade Office", "Dear Sirs,", BODY], [0]),

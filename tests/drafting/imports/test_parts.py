@@ -9,13 +9,15 @@ from hypothesis import strategies as st
 from portal.core.errors import ValidationError
 from portal.drafting.imports.assembly import find_letter_parts
 from portal.drafting.imports.ending import find_typed_signatories
+from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.parts import REPLACED_PARTS, Part
-from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.reader import build_letter, import_text
 from portal.drafting.text.blocks import list_entries
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.lists import MAX_NUMBER
 from portal.drafting.text.plain_text import parse_source
+from portal.drafting.text.validation import find_document_errors
 from tests.drafting.letters import to_source
 
 BODY = "We ask you to defer the new grain tariff until the harvest is in."
@@ -149,9 +151,13 @@ def test_image_after_the_closing_is_assigned_to_the_signature():
 
 def test_overlong_subtitle_is_assigned_to_the_reference():
     imported = split(
-        "# Grain tariff", "Defer it " + "and then defer it again " * 8, "9 May 2027", "Dear Sirs,", BODY
+        "# " + "Grain " * 33,
+        *["Defer it " + "and then defer it again " * 8] * 2,
+        "9 May 2027",
+        "Dear Sirs,",
+        BODY,
     )
-    assert get_parts(imported) == "subject reference date salutation body"
+    assert get_parts(imported) == "subject subject reference date salutation body"
 
 
 def test_impossible_override_keeps_the_block_in_the_body():
@@ -184,6 +190,10 @@ def test_override_of_wrong_length_is_rejected():
         ("Oatco\n\nRyeco\n\nPlease reply by June.", ["Oatco", "Ryeco"]),
         ("Oatco\n\nRyeco\n\nBoth have closed.\n\nPlease reply by June.", []),
         ("For the mills,<br>all forty of them. {.closing}", ["For the mills,", "all forty of them."]),
+        ("Oat Ltd\n\nRye Ltd\n\nThe details follow.\n\nPlease reply by June.", ["Oat Ltd", "Rye Ltd"]),
+        ("| 1 | Oatco |\n|---|---|\n| 2 | Ryeco |", ["1", "Oatco", "2", "Ryeco"]),
+        ("| Oats | 12 |\n|---|---|\n| Rye | 14 |", []),
+        ("問合せ先\n\n見本製麺組合 事務局長\n\n電話 03-0000-0000", []),
         ("On behalf of Oat Ltd, we thank you.", []),
     ],
 )  # fmt: skip
@@ -276,3 +286,36 @@ def test_parts_are_recognized_in_any_combination(letter):
 def test_title_below_an_address_is_the_subject_even_without_a_salutation():
     imported = split("Ms Ada Roe\nTariff Office", "# Grain duties", BODY)
     assert get_parts(imported) == "recipient subject body"
+
+
+HEAD = ("9 May 2027", "Ms Ada Roe", "Tariff Office")
+
+
+@pytest.mark.parametrize("lines", [("Duties on Oats and", "Other Cereals"), ("Oats " * 99 + "Wheat",)])
+def test_labelled_subject_is_read_whole(lines):
+    letter = split(*HEAD, f"Re: {lines[0]}", *lines[1:], "Dear Ms Roe,", BODY)
+    assert (letter.texts["en"].subject, letter.recipient_lines) == (" ".join(lines), HEAD[1:])
+    assert not find_document_errors(letter.to_document(""))
+
+
+@pytest.mark.parametrize("line", ["Via electronic filing, docket number 27-114", "By email (TO-2027-0009)"])
+def test_delivery_line_with_docket_number_is_kept(line):
+    first = split(*HEAD, line, "Dear Ms Roe,", BODY).texts["en"].sections[0].blocks[0]
+    assert (first.kind, first.text) == (BlockKind.reference, line)
+
+
+@pytest.mark.parametrize(
+    ("loss", "text", "is_reported"),
+    [
+        (Loss.header, "", False),
+        (Loss.header, "Page 2 of 4", False),
+        (Loss.header, "4 Corn Street | mills@oat.example", False),
+        (Loss.header, "Confidential | mills@oat.example", True),
+        (Loss.underline, "Owen Hale", False),
+        (Loss.underline, "grain tariff", True),
+    ],
+)
+def test_nothing_is_reported_about_replaced_parts(loss, text, is_reported):
+    blocks = [Block("", BlockKind.paragraph, line) for line in (BODY, "Sincerely,", "Owen Hale")]
+    notices = build_letter(Body(blocks, [(loss, text)])).notices
+    assert (loss in {notice.loss for notice in notices}) == is_reported
