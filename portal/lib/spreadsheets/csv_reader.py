@@ -122,7 +122,8 @@ class _RowParser:
     """Iterates over the non-blank rows, from the start each time. The `csv` module parses those in RFC 4180.
 
     Many programs do not escape quotes, so the first line of any other row is split again with its quotes as
-    text. An unclosed quote is text only between tabs: elsewhere, the cell's end would be a guess.
+    text. An unclosed quote is text only between tabs: elsewhere, the cell's end would be a guess. An inch
+    mark within a quoted cell is text if the row is then as wide as an earlier one.
     """
 
     max_cell_length = MAX_CELL_LENGTH
@@ -131,6 +132,7 @@ class _RowParser:
         self.notices = {notice.code: notice for notice in notices}
         self._text, self.separator, self._max_rows = text, separator, max_rows
         self._row_lines: list[str] = []
+        self._widths: set[int] = set()
         self._has_padded_quotes = separator not in "\t " and bool(
             re.search(
                 rf'{re.escape(separator)} +"[^"\r\n]+"(?:{re.escape(separator)}|\r|\n|$)', text[:50_000]
@@ -140,6 +142,7 @@ class _RowParser:
             rf"""(?: \ *"(?P<doubled>(?:[^"]|"")*+)"\ *
                    | "(?P<backslashed>(?:[^"\\]|\\.)*+)"
                    | "(?P<nested>(?:[^"]*+(?<=\ )"[^"{re.escape(separator)}]++")++[^"]*+)"
+                   | "(?P<inches>[^"\t]*+(?<=\d)"[^"\t]*+)"
                    | (?P<plain>[^{re.escape(separator)}]*+)
                  )(?P<end>{re.escape(separator)}|\Z)""",
             re.VERBOSE,
@@ -178,6 +181,7 @@ class _RowParser:
             if is_malformed:
                 row = self._reread_first_line()
                 reader = self._start_reader()
+            self._widths.add(len(row))
             yield self._line, row
 
     def _start_reader(self) -> Iterator[list[str]]:
@@ -231,11 +235,14 @@ class _RowParser:
             raise ReadError(message, line=self._line)
         if len(line) > MAX_CELL_LENGTH or self._reread_chars > _MAX_REREAD_CHARS:
             raise _quote_error(self._line)
-        cells = []
+        cells, has_inch_mark = [], False
         for match in self._cell.finditer(line):
             cells.append(self._unquote(match))
+            has_inch_mark |= bool(match["inches"])
             if not match["end"]:
                 break
+        if has_inch_mark and self.separator != "\t" and len(cells) not in self._widths:
+            raise _quote_error(self._line)
         return cells
 
     def _unquote(self, match: re.Match[str]) -> str:
@@ -243,8 +250,8 @@ class _RowParser:
             return match["doubled"].replace('""', '"')
         if match["backslashed"] is not None:
             return match["backslashed"].replace('\\"', '"')
-        if match["nested"] is not None:
-            return match["nested"]
+        if text := match["nested"] or match["inches"]:
+            return text
         cell = match["plain"]
         if cell.startswith('"') and cell.count('"') % 2:
             if self.separator != "\t":

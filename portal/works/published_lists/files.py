@@ -125,7 +125,7 @@ def _decompress(file: IO[bytes]) -> BufferedIOBase | None:
     file.seek(0)
     signature = file.read(4)
     # DuckDB rejects a byte order mark before JSON.
-    file.seek(3 if signature == b"\xef\xbb\xbf{" else 0)
+    file.seek(3 if signature in {b"\xef\xbb\xbf{", b"\xef\xbb\xbf["} else 0)
     if signature.startswith(b"\x1f\x8b"):
         return gzip.GzipFile(fileobj=file, mode="rb")
     return zstd.ZstdFile(file) if signature in {b"\x28\xb5\x2f\xfd", b"\x50\x2a\x4d\x18"} else None

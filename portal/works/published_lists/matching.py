@@ -36,7 +36,7 @@ _SOURCE_SCHEMES: Final = {
     WorkKind.recording: ("iswc:", "jasrac:"),
 }
 """Numbers that name what a work is based on: a film's book, or a recording's composition."""
-_SAME_KEY, _WHOLE_TITLE, _DOUBTFUL_KEY, _MAIN_TITLE, _TITLE_AND_YEAR = range(5)
+_SAME_KEY, _WHOLE_TITLE, _DOUBTFUL_KEY, _MAIN_TITLE, _TITLE_AND_YEAR, _CONTRADICTED_KEY, _NEAR_YEAR = range(7)
 """The grounds for a match, best first."""
 
 
@@ -54,6 +54,15 @@ class ListRow(NamedTuple):
     links: Sequence[str] = ()
     year: str = ""
     volume: str = ""
+
+
+class _Credit(NamedTuple):
+    """A work in the index of family names and years. ``is_fragment`` is as in `_parse_credits`."""
+
+    number: int
+    is_whole_title: bool
+    given_name: str = ""
+    is_fragment: bool = False
 
 
 class MatchKind(StrEnum):
@@ -89,7 +98,7 @@ class WorkIndex:
 
     def __init__(self, works: Iterable[WorkRow]) -> None:
         self._works = list(works)
-        self._credits: dict[str, dict[str, list[tuple[int, bool, str]]]] = {}
+        self._credits: dict[str, dict[str, list[_Credit]]] = {}
         self.keys: dict[str, list[int]] = {}
         for number, work in enumerate(self._works):
             for key in _get_work_keys(work):
@@ -137,9 +146,12 @@ class WorkIndex:
     ) -> Iterator[tuple[int, int, ListRow, str]]:
         """Apply the rule for the same work to the works and rows that share one identifier or URL."""
         is_shared = identity.covers_several_titles(self._works[number].title for number in numbers)
+        kind, is_home_page = _get_kind(entries[0][1]), _is_home_page(entries[0][1])
         # A home page or a registration that covers several works does not show which of them the list has.
-        if is_shared and _get_kind(entries[0][1]) in {"url", IdentifierScheme.registration}:
+        if is_shared and (is_home_page or kind == IdentifierScheme.registration):
             return
+        # Lists retitle pages and clips, so the owner decides. An album's barcode does not find every track.
+        is_always_shown = not is_home_page and (not is_shared or kind in {"url", "youtube", "imdb"})
         several = len(entries) == _MAX_ROWS_PER_KEY or identity.covers_several_titles(
             row.titles[0] for row, _shared in entries if row.titles
         )
@@ -153,48 +165,68 @@ class WorkIndex:
             verdict = identity.judge_identity(
                 identity.get_evidence(work), listed, key, covers_several=several or is_ambiguous
             )
-            is_bare_site = _is_home_page(shared) and not row.titles
+            is_bare_site = is_home_page and not row.titles
             is_indirect = is_bare_site or key.startswith(_SOURCE_SCHEMES.get(work.kind, ()))
             if verdict is not identity.Verdict.different:
                 is_same = verdict is identity.Verdict.same and not is_indirect
                 yield number, _SAME_KEY if is_same else _DOUBTFUL_KEY, row, str(shared)
+            elif is_always_shown:
+                yield number, _CONTRADICTED_KEY, row, str(shared)
 
     def _find_by_title(self, row: ListRow) -> Iterator[tuple[int, int]]:
         """Yield the index of each work that *row* may be, and the grounds.
 
         Only one side may lose a subtitle: "Saga: Dawn" may be "Saga", but it is not "Saga: Dusk". The year
-        is used only if one side names no creator.
+        is used only if one side names no creator. It may differ by one, as production and release do.
         """
         for key, is_whole, creators in _read_titles(row):
             if key not in self.title_keys:
                 continue
-            credited, names = self._get_credits(key), identity.parse_names(creators)
-            for family, given in names:
-                for number, is_own_whole, own_given in credited.get(family, ()):
-                    if (is_whole or is_own_whole) and identity.is_same_given_name(given, own_given):
-                        yield number, _WHOLE_TITLE if is_whole and is_own_whole else _MAIN_TITLE
-            is_as_written = is_whole and creators == row.creators
-            for number, is_own_whole, _given in credited.get(_get_year(row), ()) if is_as_written else ():
-                if is_own_whole and not (names and self._works[number].creators):
-                    yield number, _TITLE_AND_YEAR
+            credited, names = self._get_credits(key), _parse_credits(creators)
+            for (family, given), is_fragment in names.items():
+                for own in credited.get(family, ()):
+                    if (
+                        (is_whole or own.is_whole_title)
+                        and not (is_fragment and own.is_fragment)
+                        and identity.is_same_given_name(given, own.given_name)
+                    ):
+                        yield own.number, _WHOLE_TITLE if is_whole and own.is_whole_title else _MAIN_TITLE
+            year = _get_year(row) if is_whole and creators == row.creators else ""
+            for difference in (0, -1, 1) if year else ():
+                for own in credited.get(str(int(year) + difference), ()):
+                    if own.is_whole_title and not (names and self._works[own.number].creators):
+                        yield own.number, _NEAR_YEAR if difference else _TITLE_AND_YEAR
 
-    def _get_credits(self, key: str) -> dict[str, list[tuple[int, bool, str]]]:
+    def _get_credits(self, key: str) -> dict[str, list[_Credit]]:
         """Return the works with a title key, by family name and by year. Few titles ever need this."""
         if key not in self._credits:
             self._credits[key] = defaultdict(list)
             for number, is_whole in self.title_keys[key]:
                 work = self._works[number]
-                for family, given in identity.parse_names(work.creators) | {(work.published[:4], "")} - {
-                    ("", "")
-                }:
-                    self._credits[key][family].append((number, is_whole, given))
+                self._credits[key][work.published[:4]].append(_Credit(number, is_whole))
+                for (family, given), is_fragment in _parse_credits(work.creators).items():
+                    self._credits[key][family].append(_Credit(number, is_whole, given, is_fragment))
         return self._credits[key]
+
+
+def _parse_credits(cells: Sequence[str]) -> dict[tuple[str, str], bool]:
+    """Return `identity.parse_names` of the credits and their parts, and whether each name is a fragment.
+
+    A fragment is one word beside a comma: an artist, or half of an inverted name. Two fragments do not match,
+    so that "Holt, Mira" is not "Holt, Mark".
+    """
+    text = ",".join(cell[:_MAX_TEXT] for cell in cells)
+    parts = {part.strip() for part in text.split(",")}.difference(cells)
+    whole = {*cells, *(part for part in parts if " " in part)}
+    whole |= {re.sub(r"(?i)\bthe ", "", name) for name in whole}
+    fragments = identity.parse_names(parts - whole)
+    return dict.fromkeys(fragments, True) | dict.fromkeys(identity.parse_names(whole), False)
 
 
 def _build_match(grounds: int, row: ListRow, shared: str) -> Match:
     kind = MatchKind.identifier if grounds == _SAME_KEY else MatchKind.possible
     title, identifier = next(iter(row.titles), ""), shared or next(map(str, row.identifiers), "")
-    if grounds == _TITLE_AND_YEAR and row.year:
+    if grounds in {_TITLE_AND_YEAR, _NEAR_YEAR} and row.year:
         title = f"{title} ({_get_year(row)})"
     return Match(kind, row.line, *(text[:_MAX_TEXT] for text in (title, "; ".join(row.creators), identifier)))
 
@@ -281,6 +313,7 @@ _DISTINCT_SUBTITLE: Final = re.compile(
 """Marks a part or an adaptation, which is not the work that its main title names."""
 _FILE_NAME_NOISE: Final = re.compile(r"^\S*/(?=.*\.\w{3,4}$)|(?:\.(?:epub|txt|pdf|mobi|azw3?|mp[34]|flac))+$")
 _DASH: Final = re.compile(" [-–—] ")
+_YEAR_IN_TITLE: Final = re.compile(r" ?[(\[（]((?:18|19|20)\d\d)[)\]）]$")
 _YEAR: Final = re.compile(r"(?<!\d)(?:1[5-9]|20)\d\d(?=\d{4}$|\D|$)")
 
 
@@ -289,7 +322,8 @@ def _read_titles(row: ListRow) -> Iterator[tuple[str, bool, Sequence[str]]]:
 
     A row without creators is also read as "Author - Title" and as "Title - Author".
     """
-    readings = [(row.titles, row.creators)] if row.creators or row.year else []
+    spellings = list({*row.titles, *(_YEAR_IN_TITLE.sub("", title) for title in row.titles)})
+    readings = [(spellings, row.creators)] if row.creators or _get_year(row) else []
     for title in () if row.creators else row.titles:
         if len(parts := _DASH.split(_FILE_NAME_NOISE.sub("", title[:_MAX_TEXT]))) > 1:
             readings += [([" - ".join(parts[1:])], parts[:1]), ([" - ".join(parts[:-1])], parts[-1:])]
@@ -309,7 +343,9 @@ def _with_volume(row: ListRow) -> ListRow:
 
 
 def _get_year(row: ListRow) -> str:
-    return match[0] if (match := _YEAR.search(row.year)) else ""
+    if match := _YEAR.search(row.year):
+        return match[0]
+    return next((found[1] for found in map(_YEAR_IN_TITLE.search, row.titles) if found), "")
 
 
 def _get_titles(work: WorkRow) -> set[str]:

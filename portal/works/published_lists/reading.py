@@ -66,6 +66,7 @@ _VALUES: Final = {
     "isrc": r"[A-Z]{2}-?[A-Z\d]{3}-?\d\d-?\d{5}",
     "url": r"https?://.+",
 }
+_CONTROL_CHARACTER: Final = re.compile(r"[\x00-\x08\x0e-\x1b\x7f]")
 NOTHING_COMPARABLE: Final = msg(
     "Nothing in this list can be compared. It needs a column of valid identifiers or URLs, or titles with "
     "creators or years."
@@ -152,11 +153,16 @@ class RowParser:
 
 
 def _split_cell(cell: str | None) -> list[str]:
-    """Return the items of a JSON array, or else the cell's text unless it is empty or SQL's null."""
-    text = (cell or "").strip()
-    if text.startswith('["'):
+    """Return the texts or names in a JSON array, or else the cell's text unless it is empty or SQL's null."""
+    text = _CONTROL_CHARACTER.sub("", cell or "").strip()
+    if text.startswith('["') or (text.startswith("[{") and '"name"' in text):
         with suppress(ValueError, RecursionError):
-            return [item.encode().decode() for item in json.loads(text) if item and isinstance(item, str)]
+            items = (item.get("name") if isinstance(item, dict) else item for item in json.loads(text))
+            return [
+                _CONTROL_CHARACTER.sub("", item.encode().decode())
+                for item in items
+                if item and isinstance(item, str)
+            ]
     return [] if text in {"", "[]", r"\N"} else [text]
 
 

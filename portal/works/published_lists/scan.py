@@ -8,6 +8,7 @@ Import this module only within a task or command, so that web processes do not l
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -157,7 +158,7 @@ class _Scan:
             reading.guess_columns(self._layout, rows),
         )
         self.kinds: set[str] = set()
-        self.row_count = self._parsed_count = self._uneven_count = self._line_offset = 0
+        self.row_count = self._parsed_count = self._uneven_count = self._joined_count = self._line_offset = 0
 
     def iter_candidates(
         self, parser: reading.RowParser, condition: str, progress: RowProgressCallback
@@ -165,8 +166,9 @@ class _Scan:
         """Yield the rows that meet *condition*, and a sample of the others."""
         seen: set[tuple[object, ...]] = set()
         top = [reading.RowParser(parser.columns).parse(0, cells) for cells in self._top_rows]
-        # A dash in a few titles does not make this a list of "Author - Title" lines.
-        has_credits = 5 * sum("creators" in get_row_kinds(row) for row in top) >= len(top)
+        # A dash or a year in a few titles does not make this a list of credits or years.
+        counts = Counter(chain.from_iterable(map(get_row_kinds, top)))
+        rare = {kind for kind in ("creators", "year") if 5 * counts[kind] < len(top)}
         later = (open_source(self._connection, path, self._first) for path in self._paths)
         for source in chain([self._first], later):
             for line, *cells in self._select(source, parser.columns, condition, progress):
@@ -176,9 +178,7 @@ class _Scan:
                 fields = (*map(bool, row), *{item.scheme for item in row.identifiers})
                 if fields not in seen or row.line <= _TOP_LINES or not self.kinds or line % 100 == 0:
                     seen.add(fields)
-                    self.kinds |= get_row_kinds(row) - (
-                        set() if has_credits or row.creators else {"creators"}
-                    )
+                    self.kinds |= get_row_kinds(row) - {kind for kind in rare if not getattr(row, kind)}
                 if not self.kinds and self._parsed_count > _MAX_UNUSABLE_ROWS:
                     raise ReadError(reading.NOTHING_COMPARABLE)
                 yield row
@@ -213,6 +213,7 @@ class _Scan:
         self.row_count += count
         self._line_offset += last_line
         self._uneven_count += source.uneven_rows
+        self._joined_count += source.joined_rows
 
     def _get_header(self, source: Source) -> object:
         """Return what the files must share: their headings or, if they have none, their width."""
@@ -232,6 +233,13 @@ class _Scan:
                 count=self._uneven_count,
             )
             notices.append(Notice("uneven-rows", message))
+        if self._joined_count:
+            message = msg(
+                "Places where quotation marks joined several lines into one row: %(count)s. Matches in those "
+                "lines may be missed.",
+                count=self._joined_count,
+            )
+            notices.append(Notice("joined-rows", message))
         if names := ", ".join(self._files.skipped)[:500]:
             notices.append(
                 Notice(

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import re
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -36,6 +37,13 @@ _READ_CSV: Final = (
     f"max_line_size = {MAX_STREAMED_CELL_LENGTH})"
 )
 _ROW_NUMBER: Final = "row_number() OVER ()"
+_IS_JOINED: Final = """
+    CASE WHEN contains(text, chr(10)) THEN list_bool_and([
+        len(string_split(line, $separator)) = {width}
+        FOR line IN string_split(replace(text, chr(13), ''), chr(10)) IF trim(line) <> ''
+    ]) END
+"""
+"""`Source._is_joined` in SQL. ``text`` is a row's cells with their separators."""
 UNREADABLE: Final = msg(
     "The list could not be read. Use complete files in CSV, TSV, JSON Lines or Parquet format, with up to "
     "256 columns and 2 MB in a row. Text over 128 MB must be well-formed and in UTF-8."
@@ -61,6 +69,7 @@ class Source:
     query: Query | None = None
     rows: Iterable[NumberedRow] | None = None
     uneven_rows: int = 0
+    joined_rows: int = 0
 
     def build_query(self, connection: duckdb.DuckDBPyConnection, first_line: int) -> tuple[Query, int, int]:
         """Return a query of the rows from *first_line* on, their number, and the last line number."""
@@ -73,9 +82,11 @@ class Source:
         names = [f"c{position}" for position in range(width)]
         rows = self.rows
         if rows is None:
+            # DuckDB skips records, and a heading can have several lines.
+            above = chain.from_iterable(self.top.grid.rows(0, bisect_left(self.top.grid.lines, first_line)))
             options = {
                 "path": str(self.path),
-                "skip": first_line - 1,
+                "skip": first_line - 1 - sum(len(re.findall(r"\r\n?|\n", cell)) for cell in above),
                 "quote": '"' if separator else "",
                 "separator": separator or "\x1f",
                 "columns": dict.fromkeys(names, "VARCHAR"),
@@ -83,12 +94,16 @@ class Source:
             # Strict mode only: with null_padding, DuckDB silently drops the rows after an unclosed quote.
             with suppress(duckdb.InvalidInputException):
                 counts = ", ".join(f"count(*) FILTER (contains({name}, chr(9)))" for name in names)
-                [(count, *tabs)] = connection.execute(
-                    f"SELECT count(*), {counts} FROM {_READ_CSV}", options
+                text = f"concat({', $separator, '.join(names)})"
+                [(count, joined, *tabs)] = connection.execute(
+                    f"SELECT count(*), count(*) FILTER ({_IS_JOINED.format(width=width)}), {counts} "
+                    f"FROM (SELECT *, {text} AS text FROM {_READ_CSV})",
+                    options,
                 ).fetchall()
                 if separator != "\t" or not any(tabs):  # Otherwise stray quotes have joined cells.
+                    self.joined_rows = joined
                     return (
-                        Query(_READ_CSV, options, names, f"{_ROW_NUMBER} + $skip"),
+                        Query(_READ_CSV, options, names, f"{_ROW_NUMBER} + {first_line - 1:d}"),
                         count,
                         first_line - 1 + count,
                     )
@@ -106,6 +121,7 @@ class Source:
                 file.write(json.dumps({"number": number, "cells": cells}) + "\n")
                 count += 1
                 self.uneven_rows += len(cells) != usual_width
+                self.joined_rows += self._is_joined(cells)
         table = "read_ndjson($path, columns = {number: 'BIGINT', cells: 'VARCHAR[]'})"
         return (
             Query(
@@ -117,6 +133,13 @@ class Source:
             count,
             number,
         )
+
+    def _is_joined(self, cells: Sequence[str]) -> bool:
+        """Return True if a row of text has several lines, each as wide as a whole row."""
+        separator = self.top.how.separator
+        if not separator or "\n" not in (text := separator.join(cells)):
+            return False
+        return all(line.count(separator) == len(cells) - 1 for line in text.split("\n") if line.strip())
 
     def _split_lines(self) -> Iterator[NumberedRow]:
         """Read irregular text of any size, in which quotes enclose no tab or line break."""
@@ -141,7 +164,7 @@ def open_source(connection: duckdb.DuckDBPyConnection, path: Path, first: Source
         return _open_text(path, head)
     if len(headings) > MAX_COLUMNS:
         raise ReadError(UNREADABLE)
-    cells = ", ".join(f"coalesce(left({cell}, 1000), '')" for cell in query.cells)
+    cells = ", ".join(f"coalesce(replace(left({cell}, 1000), chr(0), ''), '')" for cell in query.cells)
     rows = connection.execute(f"SELECT {cells} FROM {query.table} LIMIT 200", query.parameters).fetchall()
     return Source(path, _build_table(list(enumerate([headings, *rows]))), query)
 
@@ -157,11 +180,16 @@ def _query_parquet(connection: duckdb.DuckDBPyConnection, path: Path) -> tuple[l
     if any(column[1].id == "struct" for column in columns):
         table = f"(SELECT unnest(_row, recursive := true, keep_parent_names := true) FROM {table} _row)"
         columns = connection.execute(f"FROM {table} LIMIT 0", parameters).description
-    casts = {"list": "to_json(#{}::VARCHAR[])::VARCHAR"}
-    cells = [
-        casts.get(column[1].id, "#{}::VARCHAR").format(number) for number, column in enumerate(columns, 1)
-    ]
+    cells = [_cast_to_text(number, str(column[1])) for number, column in enumerate(columns, 1)]
     return [column[0] for column in columns], Query(table, parameters, cells)
+
+
+def _cast_to_text(number: int, column_type: str) -> str:
+    """Return SQL for the text of a Parquet column. A list becomes a JSON array of texts or objects."""
+    if not column_type.endswith("[]"):
+        return f"#{number}::VARCHAR"
+    items = f"#{number}" if column_type.startswith("STRUCT") else f"#{number}::VARCHAR[]"
+    return f"to_json({items})::VARCHAR"
 
 
 def _query_json(

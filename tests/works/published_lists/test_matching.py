@@ -65,6 +65,9 @@ def test_titles_are_compared_in_normal_form(own, listed, expected):
         ("Mira J. Holt", "Holt, M.J.", True),
         ("Mira Holt", "Tom Reed, Mira Holt (Illustrator)", True),
         ("Mira Holt", "Reed, Tom; Holt, Mira", True),
+        ("Kay Dunn, Zuri", "Kay Dunn", True),
+        ("Zuri, Odo", "Zuri", True),
+        ("Tin Roof Gulls", "The Tin Roof Gulls", True),
         ("Ana de Sá", "de Sa, Ana", True),
         ("Aoi Hoshino", "Hoshino Aoi", True),
         ("星野　葵", "星野葵／著", True),
@@ -153,7 +156,8 @@ def test_filler_is_not_comparable():
     [
         ("studio.example/salt", ["Salt"], {"Salt": "identifier"}),
         ("studio.example", ["Salt"], {"Salt": "possible"}),
-        ("studio.example/en", ["Salt", "Tide"], {}),
+        ("studio.example", ["Salt", "Tide"], {}),
+        ("studio.example/salt", ["Salt", "Tide"], {"Salt": "possible", "Tide": "possible"}),
     ],
 )
 def test_url_identifies_a_work_unless_it_is_a_home_page(link, titles, expected):
@@ -170,7 +174,10 @@ def test_video_id_is_found_within_a_works_link():
     ("row", "expected"),
     [
         (ListRow(2, ["SALT"], year="2001.0"), True),
-        (ListRow(2, ["Salt"], year="2002"), False),
+        (ListRow(2, ["Salt"], year="2002"), True),
+        (ListRow(2, ["Salt"], year="2003"), False),
+        (ListRow(2, ["Salt, The (2000)"]), True),
+        (ListRow(2, ["Salt (1987)"]), False),
         (ListRow(2, ["Salt: Dawn"], year="2001"), False),
         (ListRow(2, ["Salt"], ["Tom Reed"], year="2001"), False),
         (ListRow(2, ["Salt"], ["Mira Holt"], volume="2"), False),
@@ -195,3 +202,16 @@ def test_video_links_and_home_pages_do_not_make_urls_comparable():
     assert get_row_kinds(row) == {"youtube"}
     assert get_work_kinds(WorkRow("Salt", url="https://studio.example/")) == set()
     assert get_work_kinds(WorkRow("Salt", url="https://studio.example/salt")) == {"url"}
+
+
+@pytest.mark.parametrize(
+    "url", ["https://herald.example/fees", "https://youtu.be/aB-cdefghik", "https://imdb.com/title/tt9900011"]
+)
+def test_exact_link_with_another_title_and_creator_is_a_possible_match(url):
+    rows = read_list(f"Title,Author,URL\nThe chase,Staff,{url}\nFarewell,Staff,{url}\n".encode())
+    assert find([WorkRow("Salt", creators=("Mira Holt",), url=url)], *rows) == {"Salt": "possible"}
+
+
+def test_same_year_is_preferred():
+    rows = [ListRow(2, ["Salt"], year="2002"), ListRow(3, ["Salt"], year="2001")]
+    assert compare([WorkRow("Salt", published="2001")], rows)[0].line == 3

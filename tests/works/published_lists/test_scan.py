@@ -57,6 +57,12 @@ FORMATS = {
     "file names": (["Holt, Mira - Tide.epub\n星野 葵 - 塩の道.epub\n".encode()], 2, 2),
     "links": ([b"https://a.example/title\nhttps://youtu.be/aB-cdefghiQ\n"], 2, 2),
     "marked json": ([b'\xef\xbb\xbf{"ytid": "aB-cdefghiQ"}'], 1, 1),
+    "marked json array": ([b'\xef\xbb\xbf[{"ytid": "aB-cdefghiQ"}]'], 1, 1),
+    "wrapped heading": ([CSV.replace(b"note", b'"a\nnote"')], 21, 23),
+    "wrapped heading, crlf": ([CSV.replace(b"note", b'"a\nnote"').replace(b"\n", b"\r\n")], 21, 23),
+    "inch mark": ([TOP + b'aB-cdefghiQ,"Quay 12" Series"\n'], 21, 22),
+    "named authors": ([json.dumps({"title": "塩の道", "authors": [{"name": "星野葵"}]}).encode()], 1, 1),
+    "nul": ([json.dumps({"title": "塩の道\0", "authors": ["星野葵\0"]}).encode()], 1, 1),
     "legacy": (["作品名,姓,名\n塩の道,星野,葵\n".encode("cp932")], 1, 2),
     "utf-16": ([CSV.decode().encode("utf-16")], 21, 22),
     "json shards": ([b'{"a": 1, "m": {"ytid": "zZ-cdefghiQ"}}\n', b'{"m": {"ytid": "aB-cdefghiQ"}}'], 2, 2),
@@ -155,3 +161,19 @@ def test_database_cannot_read_other_files_or_change_its_limits(tmp_path):
             connection.execute("FROM read_csv(?)", [str(tmp_path / "other")])
         with pytest.raises(duckdb.InvalidInputException, match="locked"):
             connection.execute("SET memory_limit = '1GB'")
+
+
+@pytest.mark.parametrize("top", [TOP, b"ytid,note\n"], ids=["large", "small"])
+@pytest.mark.parametrize(("note", "is_joined"), [(b'"a\naB-cdefghiQ,b"', True), (b'"a\nb"', False)])
+def test_rows_joined_by_stray_quotes_are_reported(check, top, note, is_joined):
+    result = check(TOP, top + b"zZ-cdefghiQ," + note + b"\n")
+    assert ("joined-rows" in {notice.code for notice in result.notices}) is is_joined
+
+
+def test_parquet_list_of_named_authors_is_read(check, tmp_path):
+    path = tmp_path / "list.parquet"
+    with duckdb.connect() as connection:
+        connection.sql("SELECT '塩の道' AS title, [{id: 3, name: '星野 葵'}] AS authors").write_parquet(
+            str(path)
+        )
+    assert check(path.read_bytes()).matches[0].creators == "星野 葵"
