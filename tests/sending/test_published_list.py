@@ -23,6 +23,7 @@ from portal.works import service as works
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import KIND_LABELS, WorkKind, WorkRow
 from portal.works.published_lists import service
+from portal.works.published_lists.result_pages import ResultIndex
 from portal.works.published_lists.service import list_results
 from tests.application.small_app import client_of, submit
 from tests.dashboard.test_stats import record_statements
@@ -270,3 +271,39 @@ def test_member_is_told_what_to_add_to_a_work_that_could_not_be_compared(site):
     site.run_check()
     assert site.export(site.yui.client) == {"Night Ferry": "Could not be compared"}
     assert "add one of these to each: Creators / ISBN." in site.yui.client.get(site.path).text
+
+
+def test_member_answers_every_page_at_once_and_earlier_answers_are_kept(site):
+    yui, earlier_check = site.yui, site.check
+    site.submit(yui, *(replace(FERRY, published=str(1900 + n)) for n in range(53)))
+    site.run_check()
+    db.run(service.answer_matches, yui.act, **yui.scope, keys=[site.get_key(yui)], confirm=False)
+    assert "all 52 possible matches" in yui.client.get(site.path).text
+    for check, status in ((earlier_check, 422), (site.check, 303)):
+        response = submit(yui.client, f"{site.path}/answer", on=site.path, check=check.id, all="confirm")
+        assert response.status_code == status
+    counts = db.read(ResultIndex, yui.act, check=site.check).counts
+    assert counts == {service.Outcome.confirmed: 52, service.Outcome.rejected: 1}
+    assert site.export(site.jane.client)["Harbour Lights"] == "Possible match"
+
+
+@pytest.mark.both_databases
+def test_pages_agree_with_the_export_without_loading_unchanged_lists(tmp_path, database, monkeypatch):
+    site = Site(small_app(tmp_path / "data"), create_office())
+    jane, staff = site.jane, site.office.staff
+
+    def read_pages():
+        index = db.read(ResultIndex, staff, check=site.check)
+        return [
+            row for start in (0, 2, 4) for row in db.fetch(index.load_rows, list(service.Outcome), start, 2)
+        ]
+
+    possible, identifier, _ = db.read(list_results, jane.act, check=site.check)
+    for result, confirm in ((possible, True), (identifier, False)):
+        db.run(service.answer_matches, jane.act, **jane.scope, keys=[result.match.key], confirm=confirm)
+    with monkeypatch.context() as patch:
+        patch.delattr(service, "load_rows_by_submission")
+        pages = read_pages()
+    assert pages == db.read(list_results, staff, check=site.check)
+    site.submit(site.yui, WorkRow("Dusk"), FERRY)
+    assert read_pages() == db.read(list_results, staff, check=site.check)

@@ -32,6 +32,9 @@ class ListCheck(Base):
     kinds: Mapped[Any] = mapped_column(
         Json, nullable=True, comment="what the list can be compared by; null: checked by 0.3"
     )
+    outcomes: Mapped[Any] = mapped_column(
+        Json, nullable=True, deferred=True, comment="by member ID, a letter for each work; null: before 0.5"
+    )
 
 
 class ListMatch(Base):
@@ -48,6 +51,8 @@ class ListMatch(Base):
     title: Mapped[str] = mapped_column(sa.Text)
     creators: Mapped[str] = mapped_column(sa.Text)
     identifier: Mapped[str] = mapped_column(sa.Text)
+
+    __table_args__ = (sa.Index("ix_works_check_match_key", "check_id", "member_id", "key"),)
 
 
 class MatchAnswer(Base):

@@ -20,6 +20,7 @@ from portal.core.errors import Conflict
 from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.works.dto import SubmissionView
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.work import WorkRow
@@ -28,6 +29,7 @@ from portal.works.published_lists.models import ListCheck, ListMatch, MatchAnswe
 from portal.works.submissions.latest import get_latest_submissions
 from portal.works.submissions.service import load_rows_by_submission
 
+_RESULTS_CHANGED: Final = msg("The results have changed. Check them and answer again.")
 ANSWER_OF_MATCH: Final = (MatchAnswer.member_id == ListMatch.member_id) & (MatchAnswer.key == ListMatch.key)
 """The condition that joins a possible match to its answer."""
 
@@ -113,7 +115,7 @@ def list_counted(
     since *as_of*. *member_id* limits the result to one member.
     """
     counted: dict[str, set[str]] = {}
-    for match in _load_matches(session, check_id, member_id):
+    for match in load_matches(session, check_id, member_id):
         if match.counts(as_of):
             counted.setdefault(match.member_id, set()).add(match.fingerprint)
     return counted
@@ -121,7 +123,7 @@ def list_counted(
 
 def count_unanswered(session: Session, check_id: str) -> dict[str, int]:
     """Count the possible matches that await an answer, by member ID. The caller checks access."""
-    possible = (match for match in _load_matches(session, check_id) if not match.by_identifier)
+    possible = (match for match in load_matches(session, check_id) if not match.by_identifier)
     return dict(Counter(match.member_id for match in possible if match.is_confirmed is None))
 
 
@@ -132,18 +134,39 @@ def count_unchecked(session: Session, check_id: str, submission_ids: Collection[
     return sum(submission_id not in compared for submission_id in submission_ids)
 
 
-def _load_matches(session: Session, check_id: str, member_id: str | None = None) -> list[_StoredMatch]:
-    """Return a check's matches with their answers, for one member or for all."""
+def load_matches(
+    session: Session,
+    check_id: str,
+    member_id: str | None = None,
+    numbers: Mapping[str, Sequence[int]] | None = None,
+) -> list[_StoredMatch]:
+    """Return a check's matches with their answers, for one member or for all. The caller checks access.
+
+    *numbers* limits them to a few works, by member ID.
+    """
     if (check := session.get(ListCheck, check_id)) is None:
         return []
     scope = {"member_id": member_id} if member_id else {}
+    query = sa.select(ListMatch.__table__).filter_by(check_id=check_id, **scope)
+    if numbers:
+        query = query.where(
+            sa.or_(
+                *((ListMatch.member_id == key) & ListMatch.number.in_(own) for key, own in numbers.items())
+            )
+        )
+    keys = {row: row.key or _build_key(check.campaign_id, row) for row in session.execute(query)}
+    wanted = (
+        (MatchAnswer.member_id.in_(list(numbers)), MatchAnswer.key.in_(list(keys.values())))
+        if numbers
+        else ()
+    )
     answers = {
         (row.member_id, row.key): (row.is_confirmed, row.answered_at)
-        for row in session.execute(sa.select(MatchAnswer.__table__).filter_by(**scope))
+        for row in session.execute(sa.select(MatchAnswer.__table__).filter_by(**scope).where(*wanted))
     }
     matches = []
-    for row in session.execute(sa.select(ListMatch.__table__).filter_by(check_id=check_id, **scope)):
-        values = {**row._asdict(), "key": row.key or _build_key(check.campaign_id, row)}
+    for row, key in keys.items():
+        values = {**row._asdict(), "key": key}
         values["is_confirmed"], values["answered_at"] = answers.get(
             (row.member_id, values["key"]), (None, None)
         )
@@ -181,11 +204,22 @@ def _judge_again(session: Session, check: ListCheck, matches: list[_StoredMatch]
     return judged
 
 
-def save_check(session: Session, act: Actor, *, check: Check, found: Sequence[FoundWork]) -> None:
-    """Store a finished comparison, which becomes the campaign's current check."""
+def save_check(
+    session: Session,
+    act: Actor,
+    *,
+    check: Check,
+    found: Sequence[FoundWork],
+    comparable: Mapping[str, Sequence[bool]] | None = None,
+) -> None:
+    """Store a finished comparison, which becomes the campaign's current check.
+
+    *comparable* has `is_comparable` of each work, by member ID. Without it, results pages load every work.
+    """
     require_permission(act, Permission.works_accept)
     keys = _choose_keys(session, check, found)
-    session.add(ListCheck(**asdict(check)))
+    outcomes = _encode_outcomes(comparable, found, keys) if comparable else None
+    session.add(ListCheck(**asdict(check), outcomes=outcomes))
     column_names = ("member_id", "number", "fingerprint", "line", "title", "creators", "identifier")
     db.bulk_copy(
         session,
@@ -200,6 +234,21 @@ def save_check(session: Session, act: Actor, *, check: Check, found: Sequence[Fo
     log.append(session, act, "works:check:completed", check.id, details)
 
 
+def _encode_outcomes(
+    comparable: Mapping[str, Sequence[bool]], found: Sequence[FoundWork], keys: Sequence[str | None]
+) -> dict[str, str]:
+    """Return the `OUTCOME_CODES` of each member's works, before any answers."""
+    outcomes = {
+        member_id: [Outcome.not_found if flag else Outcome.not_comparable for flag in flags]
+        for member_id, flags in comparable.items()
+    }
+    for work, key in zip(found, keys, strict=True):
+        outcomes[work.member_id][work.number - 1] = Outcome.possible if key else Outcome.identifier
+    return {
+        member_id: bytes(OUTCOME_CODES[item] for item in own).decode() for member_id, own in outcomes.items()
+    }
+
+
 def _choose_keys(session: Session, check: Check, found: Sequence[FoundWork]) -> list[str | None]:
     """Return each match's `ListMatch.key`. A match that 0.3 also found keeps that key, and so its answer.
 
@@ -209,7 +258,7 @@ def _choose_keys(session: Session, check: Check, found: Sequence[FoundWork]) -> 
     by_key, by_line = {}, {}
     query = sa.select(ListCheck).filter_by(campaign_id=check.campaign_id).order_by(ListCheck.checked_at)
     for earlier in session.scalars(query).all():
-        for match in _load_matches(session, earlier.id) if earlier.kinds is None else ():
+        for match in load_matches(session, earlier.id) if earlier.kinds is None else ():
             by_key[match.member_id, _build_key(check.campaign_id, match)] = match
             by_line[match.member_id, match.fingerprint, earlier.file_digest, match.line] = match
     keys: list[str | None] = []
@@ -241,22 +290,38 @@ def answer_matches(
     if check := get_current_check(session, campaign_id):
         db.lock_row(session, ListCheck, check.id)
     matches = (
-        _load_matches(session, check.id, member_id) if check and member_id in check.submission_ids else ()
+        load_matches(session, check.id, member_id) if check and member_id in check.submission_ids else ()
     )
     own = {match.key: match for match in matches}
     if check is None or not own.keys() >= set(keys):
-        raise Conflict(msg("The results have changed. Check them and answer again."))
+        raise Conflict(_RESULTS_CHANGED)
     # Confirming an identifier match would date it, and so take it out of a letter that has been sent.
     keys = [key for key in keys if not (confirm and own[key].counts(act.at))]
-    where = MatchAnswer.member_id == member_id, MatchAnswer.key.in_(keys)
-    session.execute(sa.delete(MatchAnswer).where(*where, MatchAnswer.is_confirmed != confirm))
-    if changed := sorted(set(keys).difference(session.scalars(sa.select(MatchAnswer.key).where(*where)))):
+    if changed := sorted({key for key in keys if own[key].is_confirmed != confirm}):
+        replaced = [key for key in changed if own[key].answered_at]
+        session.execute(
+            sa.delete(MatchAnswer).filter_by(member_id=member_id).where(MatchAnswer.key.in_(replaced))
+        )
         session.add_all(
             MatchAnswer(member_id=member_id, key=key, is_confirmed=confirm, answered_at=act.at)
             for key in changed
         )
         details = {"member": member_id, "confirmed": confirm, "matches": changed}
         log.append(session, act, "works:check:answered", check.id, details)
+
+
+def answer_possible_matches(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, check_id: str, confirm: bool
+) -> None:
+    """Answer all of a member's unanswered matches. Raise `Conflict` unless *check_id* is still current."""
+    require_permission(act, Permission.claim_mark, member_id=member_id)
+    check = get_current_check(session, campaign_id)
+    if check is None or check.id != check_id:
+        raise Conflict(_RESULTS_CHANGED)
+    db.lock_row(session, ListCheck, check.id)
+    results = list_results(session, act, check=check)
+    keys = [result.match.key for result in results if result.match and result.outcome is Outcome.possible]
+    answer_matches(session, act, campaign_id=campaign_id, member_id=member_id, keys=keys, confirm=confirm)
 
 
 def reject_matches(
@@ -286,6 +351,16 @@ class Outcome(Enum):
         self.label, self.tone = label, tone
 
 
+OUTCOME_CODES: Final = {
+    Outcome.possible: ord("p"),
+    Outcome.confirmed: ord("c"),
+    Outcome.identifier: ord("i"),
+    Outcome.rejected: ord("r"),
+    Outcome.not_checked: ord("u"),
+    Outcome.not_comparable: ord("x"),
+    Outcome.not_found: ord("n"),
+}
+"""The letter that stands for each outcome in `ListCheck.outcomes`."""
 _OUTCOME_OF_ANSWER: Final = {None: Outcome.possible, True: Outcome.confirmed, False: Outcome.rejected}
 
 
@@ -299,21 +374,29 @@ class Result:
     match: _StoredMatch | None = None
 
 
-@pause_gc()
-def list_results(session: Session, act: Actor, *, check: Check) -> list[Result]:
-    """Return the results for the acting member's latest submission or, for staff, for every member's."""
+def list_visible_submissions(session: Session, act: Actor, campaign_id: str) -> dict[str, SubmissionView]:
+    """Return the acting member's latest submission or, for staff, every member's, by member ID."""
     require_permission(act, Permission.works_read)
-    latest = {
-        member_id: submission.id
-        for member_id, submission in get_latest_submissions(session, check.campaign_id).items()
+    return {
+        member_id: submission
+        for member_id, submission in get_latest_submissions(session, campaign_id).items()
         if act.is_staff or member_id == act.member_id
     }
+
+
+@pause_gc()
+def list_results(
+    session: Session, act: Actor, *, check: Check, only: Collection[str] | None = None
+) -> list[Result]:
+    """Return the results for `list_visible_submissions`, or *only* for those of some members."""
+    visible = list_visible_submissions(session, act, check.campaign_id)
+    latest = {key: submission.id for key, submission in visible.items() if only is None or key in only}
     checked = {
         member_id: check.submission_ids[member_id] for member_id in latest.keys() & check.submission_ids
     }
     works = load_rows_by_submission(session, {*latest.values(), *checked.values()})
     matches = {
-        (match.member_id, match.number): match for match in _load_matches(session, check.id, act.member_id)
+        (match.member_id, match.number): match for match in load_matches(session, check.id, act.member_id)
     }
     results = []
     for member_id, submission_id in latest.items():
@@ -329,9 +412,14 @@ def list_results(session: Session, act: Actor, *, check: Check) -> list[Result]:
     return sorted(results, key=lambda result: order[result.outcome])
 
 
+def is_comparable(work: WorkRow, kinds: Collection[str] | None) -> bool:
+    """Return True if *work* has one of a check's *kinds*, or these are unknown."""
+    return not kinds or not get_work_kinds(work).isdisjoint(kinds)
+
+
 def _build_result(check: Check, member_id: str, work: WorkRow, match: _StoredMatch | None) -> Result:
     if match is None:
-        is_compared = not check.kinds or not get_work_kinds(work).isdisjoint(check.kinds)
+        is_compared = is_comparable(work, check.kinds)
         return Result(member_id, work, Outcome.not_found if is_compared else Outcome.not_comparable)
     is_certain = match.by_identifier and match.is_confirmed is not False
     outcome = Outcome.identifier if is_certain else _OUTCOME_OF_ANSWER[match.is_confirmed]

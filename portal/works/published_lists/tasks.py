@@ -191,6 +191,9 @@ def compare_files(
     columns = None if upload.columns is None else {n: name for n, name in enumerate(upload.columns) if name}
     result = scan.scan_list(paths, [work for _member_id, _number, work in works], columns, progress)
     found = [_build_found_work(*works[index], match) for index, match in result.matches.items()]
+    comparable: dict[str, list[bool]] = {member_id: [] for member_id in submission_ids}
+    for member_id, _number, work in works:
+        comparable[member_id].append(service.is_comparable(work, result.kinds))
 
     def finish(session: Session, act: Actor) -> LazyMessage:
         check = service.Check(
@@ -207,7 +210,7 @@ def compare_files(
             submission_ids=submission_ids,
             checked_at=act.at,
         )
-        service.save_check(session, act, check=check, found=found)
+        service.save_check(session, act, check=check, found=found, comparable=comparable)
         _notify_members(session, act, check)
         return msg(
             "Works checked: %(works)s. Matches, including possible ones: %(found)s.",

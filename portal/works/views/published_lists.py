@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date
 from typing import Final
@@ -19,7 +19,15 @@ from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
-from portal.web.components.tables import TableColumn, TableFilter, TableSpec, paginate_rows
+from portal.web.components.tables import (
+    TableColumn,
+    TableFilter,
+    TablePage,
+    TableQuery,
+    TableSpec,
+    get_page_bounds,
+    paginate_rows,
+)
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 from portal.web.installation import current_temp_files
@@ -29,6 +37,7 @@ from portal.works.fields.schema import FIELD_LABELS
 from portal.works.formats.spreadsheet_export import work_to_cells, write_safe_csv
 from portal.works.forms import PublishedListForm
 from portal.works.published_lists import reading, service, tasks
+from portal.works.published_lists.result_pages import ResultIndex
 from portal.works.published_lists.service import Outcome, Result, list_results
 from portal.works.views.base import (
     bp,
@@ -80,13 +89,11 @@ def _render_results(
     can_change_columns: bool = False,
 ) -> ResponseReturnValue:
     check = current_check(campaign_id)
-    results = db.read(list_results, act, check=check) if check else []
-    names = db.fetch(members.member_names, {result.member_id for result in results})
     if check and request.args.get("format") == "csv":
-        return make_download_response(_write_csv(results, names), "published-list-results.csv", "text/csv")
+        results = db.read(list_results, act, check=check)
+        return make_download_response(_write_csv(results), "published-list-results.csv", "text/csv")
     table = replace(get_table_listing(_TABLE), endpoint="works.published_list")
-    rows = [result for result in results if table.wanted.get_filter("result") in {"", result.outcome.name}]
-    page = paginate_rows(_TABLE, table.wanted, rows)
+    counts, page = _load_page(act, check, table.wanted)
     return render_page(
         "published_list",
         act,
@@ -99,10 +106,11 @@ def _render_results(
             )
             for kind in (check.kinds if check else None) or ()
         ],
-        counts=Counter(result.outcome for result in results),
+        counts=counts,
+        possible_count=counts[Outcome.possible],
         results=page.rows,
         table=table.with_page(page),
-        names=names,
+        names=db.fetch(members.member_names, {result.member_id for result in page.rows}),
         for_staff=act.is_staff,
         form=form,
         can_change_columns=can_change_columns,
@@ -110,7 +118,22 @@ def _render_results(
     ), 422 if form.errors or problems else 200
 
 
-def _write_csv(results: Sequence[Result], names: Mapping[str, Mapping[str, str]]) -> bytes:
+def _load_page(
+    act: Actor, check: service.Check | None, query: TableQuery
+) -> tuple[Counter[Outcome], TablePage[Result]]:
+    """Return the number of works with each outcome, and the requested page."""
+    if check is None:
+        return Counter(), paginate_rows(_TABLE, query, [])
+    index = db.read(ResultIndex, act, check=check)
+    outcomes = [outcome for outcome in Outcome if query.get_filter("result") in {"", outcome.name}]
+    found = sum(index.counts[outcome] for outcome in outcomes)
+    page, pages, offset = get_page_bounds(found, query.page, _TABLE.size)
+    rows = db.fetch(index.load_rows, outcomes, offset, _TABLE.size)
+    return index.counts, TablePage(tuple(rows), page, pages, found)
+
+
+def _write_csv(results: Sequence[Result]) -> bytes:
+    names = db.fetch(members.member_names, {result.member_id for result in results})
     language = current_language()
     rows: list[Sequence[str | int]] = [[heading.render(language) for heading in _CSV_HEADER]]
     for result in results:
@@ -185,7 +208,7 @@ def list_columns(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, f"{_PATH}/answer", Permission.claim_mark, methods=("POST",))
 def answer_matches(campaign_id: str) -> ResponseReturnValue:
-    """Confirm or reject the selected matches."""
+    """Confirm or reject the selected matches or, with ``all``, every possible match of the ``check``."""
     return _save_answer(campaign_id)
 
 
@@ -197,8 +220,9 @@ def reject_matches(campaign_id: str) -> ResponseReturnValue:
 
 def _save_answer(campaign_id: str) -> ResponseReturnValue:
     act, keys = current_actor(), request.form.getlist("key")
-    confirm = request.form.get("do") == "confirm"
-    if not keys:
+    answer_to_all = None if act.is_staff else request.form.get("all")
+    confirm = (answer_to_all or request.form.get("do")) == "confirm"
+    if not keys and not answer_to_all:
         return flash_and_redirect(
             msg("Select at least one work."), ".published_list", campaign_id=campaign_id
         )
@@ -206,6 +230,14 @@ def _save_answer(campaign_id: str) -> ResponseReturnValue:
         if act.is_staff:
             pairs = [key.partition("/")[::2] for key in keys]
             db.run(service.reject_matches, act, campaign_id=campaign_id, matches=pairs)
+        elif answer_to_all:
+            db.run(
+                service.answer_possible_matches,
+                act,
+                **member_scope(act, campaign_id),
+                check_id=request.form.get("check", ""),
+                confirm=confirm,
+            )
         else:
             db.run(service.answer_matches, act, **member_scope(act, campaign_id), keys=keys, confirm=confirm)
     except Conflict as error:
