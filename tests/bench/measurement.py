@@ -24,6 +24,7 @@ class Goal(StrEnum):
     long_letter = "Letter with 10,000 rows"
     published_list = "100,000 works against 1,000,000 CSV rows of identifiers and titles"
     video_list = "100,000 works against 70,000,000 Parquet rows of video IDs: time and memory"
+    list_results = "A page of a check’s results, 100,000 works"
     works_import = "Importing 100,000 works"
     votes = "Sign-offs a second by link and code, PostgreSQL"
     memory = "Web worker's resident memory after the crawl"

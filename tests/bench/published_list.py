@@ -47,6 +47,10 @@ class _Portal:
         seconds, memory = map(float, self._run_python("-c", LAUNCHER, sys.executable, *arguments))
         return seconds, memory
 
+    def time_results_page(self) -> Attempts:
+        """Time the first page of the check's results, as staff."""
+        return Attempts(list(map(float, self._run_python("-m", "tests.bench.list_results"))))
+
     def count_matches(self) -> dict[bool, int]:
         """Count the stored matches, by whether they are identifier matches."""
         with closing(sqlite3.connect(self.data / "rensho.db")) as connection:
@@ -63,6 +67,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
     works = 100 if trial else 100_000
     compile_sources(ROOT)
     yield from _measure_books(folder, works)
+    yield _measure_results_page(folder, works)
     yield from _measure_videos(folder, works, times=1 if trial else 3)
 
 
@@ -81,6 +86,20 @@ def _measure_books(folder: Path, works: int) -> Iterator[Row | Unmeasured]:
     for portal in portals:
         assert portal.count_matches() == {False: works // 10, True: works // 10}
     yield Row(Goal.published_list, ours, 0.25, RELEASE, theirs)
+
+
+def _measure_results_page(folder: Path, works: int) -> Row:
+    portals = []
+    for size in (works, works // 10):
+        own, published = folder / f"books-{size}", folder / f"index-{size}.csv"
+        _write_files(own, (_format_books(range(member, size, MEMBERS)) for member in range(MEMBERS)))
+        published.write_text(_format_books(range(0, size, 5), other_editions=True), "utf-8")
+        portal = _Portal(ROOT, folder / f"results-{size}")
+        portal.set_up(own, published)
+        portal.measure("-m", "portal", "worker", "--once")
+        portals.append(portal)
+    large, small = (portal.time_results_page() for portal in portals)
+    return Row(Goal.list_results, large, 2, f"{works // 10:,} works", small)
 
 
 def _measure_videos(folder: Path, works: int, times: int) -> Iterator[Row]:
