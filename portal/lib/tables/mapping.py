@@ -23,7 +23,7 @@ MIN_FIT_RATIO: Final = 0.5
 _BOOKKEEPING: Final = re.compile(
     r"更新|登録|作成|入力|修正|変更|確認|取得|出力|受付|契約|期限|生年|誕生|備考|メモ|画像"
     r"|modif|updat|creat|edited|added|entered|regist|export|checked|access|timestamp|expir|birth|contract"
-    r"|remark|comment|image|thumbnail",
+    r"|remark|comment|image|thumbnail|(?:contact|person|user).?id\b",
     re.IGNORECASE,
 )
 """Headings about the record rather than its subject. Their dates and links must not be guessed."""
@@ -169,13 +169,24 @@ class _Mapper:
                 match.exactness is Exactness.weak and not self.samples[winner]
             )
             if is_repeated or (is_rival and best.exactness is not Exactness.saved):
-                message = msg(
-                    "Columns %(used)s and %(unused)s both match “%(field)s”, so only column %(used)s "
-                    "was read. Check the column mapping. If the sheet has tables side by side, move one "
-                    "below the other.",
-                    used=self._describe(winner),
-                    unused=self._describe(position),
-                    field=label,
+                used, unused = self._describe(winner), self._describe(position)
+                message = (
+                    msg(
+                        "Columns %(used)s and %(unused)s both match “%(field)s”, so only column %(used)s "
+                        "was read. Check the column mapping. If the sheet has tables side by side, move one "
+                        "below the other.",
+                        used=used,
+                        unused=unused,
+                        field=label,
+                    )
+                    if self._is_side_by_side
+                    else msg(
+                        "Columns %(used)s and %(unused)s both match “%(field)s”, so only column %(used)s "
+                        "was read. Check the column mapping.",
+                        used=used,
+                        unused=unused,
+                        field=label,
+                    )
                 )
                 return Notice("ambiguous-column", message)
         return None

@@ -99,6 +99,11 @@ def _is_date(text: str) -> bool:
     return bool(_FOUR_DIGITS.search(text)) and _can_parse(cell_parsers.parse_partial_date, text)
 
 
+def _is_rights(text: str) -> bool:
+    """Also accept a negation, which must raise a question instead of being skipped."""
+    return is_negation(text) or _can_parse(cell_parsers.parse_rights, text)
+
+
 def _is_reading(text: str) -> bool:
     return len(text) <= cell_text.MAX_TEXT and bool(_KANA.fullmatch(text)) and not is_placeholder(text)
 
@@ -117,6 +122,7 @@ _VALUE_TESTS: Final[Mapping[WorkField, Callable[[str], bool]]] = {
     WorkField.url: lambda text: text.startswith(("http://", "https://", "www.")),
     WorkField.consent: partial(_can_parse, cell_parsers.parse_listing),
     WorkField.origin: partial(_can_parse, cell_parsers.parse_territories),
+    WorkField.rights: _is_rights,
     WorkField.role: partial(_can_parse, cell_parsers.parse_holder_role),
     **{column: partial(_has_check_character, column) for column in _CHECKSUM_FIELDS},
     WorkField.youtube: _is_video_id,
@@ -201,6 +207,12 @@ class _WorksHeadingMatcher(HeadingMatcher):
                 for match in columns[position]
                 if match.exactness is Exactness.saved or self.can_hold(heading, match.key)
             ]
+            if heading.strip().lower() == "rights" and not any(map(_is_rights, samples[position])):
+                # In Dublin Core, this is a statement such as "In copyright".
+                columns[position] = [
+                    replace(match, exactness=Exactness.weak) if match.exactness is Exactness.exact else match
+                    for match in columns[position]
+                ]
             is_free = all(match.exactness is Exactness.partial for match in columns[position])
             name = unsplit.get(position, heading)
             if name == "原作" and "作画" in headings:
