@@ -222,7 +222,6 @@ def check_review(
         *_check_removed_users(session, review),
         *_check_locations(session, review),
         *_check_list_coverage(session, review),
-        *_check_possible_matches(session, review),
         *(_check_email(session, act, review, mail) if mail else ()),
     )
     return tuple(result for result in results if result.standing is not readiness.Severity.good)
@@ -284,7 +283,7 @@ def _check_locations(session: Session, review: Review) -> Iterator[readiness.Che
 
 
 def _check_list_coverage(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
-    """Warn if the annex would miss a check that is still running, or lists that its check did not compare."""
+    """Warn if the annex would miss a check that is still running, or works that its check leaves unmarked."""
     campaign_id = review.letter.campaign_id
     can_cite_new_check = frame.has_schedule(review.frame) and not review.letter.supplements
     if can_cite_new_check and is_check_running(session, campaign_id):
@@ -294,24 +293,35 @@ def _check_list_coverage(session: Session, review: Review) -> Iterator[readiness
         )
         yield readiness.CheckResult("running_check", readiness.Severity.mind, message)
     if cited := review.frame.get("published_list"):
-        latest = {key: view.id for key, view in get_latest_submissions(session, campaign_id).items()}
-        submission_ids = [latest.get(line.member_id) for line in review.lines]
-        if count := count_unchecked(session, cited["check"], submission_ids):
-            message = msg_plural(
-                "%(n)s company had not submitted its current works list when “%(name)s” was checked for "
-                "this letter. Works added or changed since then will not be marked.",
-                "%(n)s companies had not submitted their current works lists when “%(name)s” was checked "
-                "for this letter. Works added or changed since then will not be marked.",
-                count,
-                name=cited["name"],
-            )
-            yield readiness.CheckResult("unchecked_lists", readiness.Severity.mind, message)
+        yield from _check_marks(session, review, cited)
 
 
-def _check_possible_matches(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
-    """Warn if the annex would leave out possible matches that nobody has answered yet."""
-    cited = review.frame.get("published_list")
-    unanswered = count_unanswered(session, cited["check"]) if cited else {}
+def list_annex_gaps(session: Session, review: Review) -> list[readiness.CheckResult]:
+    """Return the warnings that citing the list would raise, as staff can select it and send in one step."""
+    if review.citable_list is None or review.frame.get("published_list"):
+        return []
+    return list(_check_marks(session, review, review.citable_list))
+
+
+def _check_marks(
+    session: Session, review: Review, cited: Mapping[str, Any]
+) -> Iterator[readiness.CheckResult]:
+    """Count the lists that the *cited* check did not compare, and its unanswered matches."""
+    latest = {
+        key: view.id for key, view in get_latest_submissions(session, review.letter.campaign_id).items()
+    }
+    submission_ids = [latest.get(line.member_id) for line in review.lines]
+    if count := count_unchecked(session, cited["check"], submission_ids):
+        message = msg_plural(
+            "%(n)s company had not submitted its current works list when “%(name)s” was checked for "
+            "this letter. Works added or changed since then will not be marked.",
+            "%(n)s companies had not submitted their current works lists when “%(name)s” was checked "
+            "for this letter. Works added or changed since then will not be marked.",
+            count,
+            name=cited["name"],
+        )
+        yield readiness.CheckResult("unchecked_lists", readiness.Severity.mind, message)
+    unanswered = count_unanswered(session, cited["check"])
     if count := sum(unanswered.get(line.member_id, 0) for line in review.lines):
         message = msg_plural(
             "%(n)s possible match has not been confirmed or rejected. If you send the letter for signature "

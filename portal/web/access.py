@@ -39,12 +39,13 @@ def route(
     methods: Sequence[str] = ("GET",),
     *,
     most_bytes: int | None = None,
+    too_large: LazyMessage | None = None,
 ) -> Callable[[View], View]:
     """Register a view that requires a seat with *permission*. `check_access` enforces it.
 
-    *most_bytes* replaces its request body size limit.
+    *most_bytes* replaces its request body size limit, and *too_large* the advice on exceeding it.
     """
-    return _make_route_decorator(bp, rule, permission, methods, most_bytes)
+    return _make_route_decorator(bp, rule, permission, methods, most_bytes, too_large=too_large)
 
 
 def public(
@@ -55,11 +56,18 @@ def public(
 
 
 def _make_route_decorator(
-    bp: Blueprint, rule: str, access: Permission | str, methods: Sequence[str], max_bytes: int | None
+    bp: Blueprint,
+    rule: str,
+    access: Permission | str,
+    methods: Sequence[str],
+    max_bytes: int | None,
+    *,
+    too_large: LazyMessage | None = None,
 ) -> Callable[[View], View]:
     def register(view: View) -> View:
         view.access = access  # type: ignore[attr-defined]  # read by check_access and the application-wide tests
         view.most_bytes = max_bytes  # type: ignore[attr-defined]  # read by reject_malformed_request
+        view.too_large = too_large  # type: ignore[attr-defined]  # read by the error handler
         bp.add_url_rule(rule, endpoint=view.__name__.rstrip("_"), view_func=view, methods=list(methods))
         return view
 

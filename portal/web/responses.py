@@ -223,9 +223,10 @@ def handle_http_error(error: HTTPException) -> ResponseReturnValue:
     status = error.code or 500
     if status < 400:
         return error.get_response()  # A redirect raised by Werkzeug.
-    response = current_app.make_response(
-        _build_error_response(status, "http", _HTTP_ERROR_MESSAGES.get(status, _HTTP_ERROR_MESSAGES[400]))
-    )
+    view = current_app.view_functions.get(request.endpoint or "")
+    advice = getattr(view, "too_large", None) if status == 413 else None
+    message = advice or _HTTP_ERROR_MESSAGES.get(status, _HTTP_ERROR_MESSAGES[400])
+    response = current_app.make_response(_build_error_response(status, "http", message))
     if isinstance(error, MethodNotAllowed):
         response.allow.update(error.valid_methods or ())  # RFC 9110 §15.5.6
     return response

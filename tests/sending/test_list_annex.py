@@ -77,8 +77,9 @@ def test_review_offers_annex_after_a_check_and_freezes_the_list_that_it_showed(l
     assert 'name="cites_list"' not in stale_page
     check(letter)
     page = press(site, stale_page, 409, send="1")
-    page = press(site, page, 200, save_options="1", cites_list="y")
     assert "1 possible match has not been confirmed" in page
+    page = press(site, page, 200, save_options="1", cites_list="y")
+    assert page.count("1 possible match has not been confirmed") == 1
     preview = site.client(letter.staff).get(f"/drafts/{letter.letter.id}/preview.pdf").data
     assert "[…] works in the schedule appear in the list “Open Shelf”" in extract_pdf_text(preview)
     edit_page = site.get(letter.staff, f"/campaigns/{letter.letter.campaign_id}/edit")

@@ -307,3 +307,10 @@ def test_pages_agree_with_the_export_without_loading_unchanged_lists(tmp_path, d
     assert pages == db.read(list_results, staff, check=site.check)
     site.submit(site.yui, WorkRow("Dusk"), FERRY)
     assert read_pages() == db.read(list_results, staff, check=site.check)
+
+
+def test_oversized_list_is_referred_to_the_command(site, monkeypatch):
+    monkeypatch.setattr(site.app.view_functions["works.check_list"], "most_bytes", 100)
+    response = site.upload(LIST)
+    assert response.status_code == 413
+    assert "rensho check-list" in response.text

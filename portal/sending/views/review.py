@@ -26,6 +26,7 @@ from portal.members import service as members
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
+from portal.sending.review import list_annex_gaps
 from portal.sending.terms import Terms, circulate_on_terms, find_case_terms, find_terms, send_on_terms
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
@@ -339,6 +340,7 @@ def _render_review(
         editor=editor,
         problems=problems,
         checks=checks,
+        annex_gaps=db.fetch(list_annex_gaps, letter_review),
         numbered_requests=_read_requests(act, letter_review),
         edit=db.read(find_edit, act, letter_id=letter_review.letter.id) if letter_review.open_round else None,
         sentence=rule_text,

@@ -153,7 +153,14 @@ def _write_csv(results: Sequence[Result]) -> bytes:
 
 
 @route(
-    bp, f"{_PATH}/check", Permission.works_accept, ("POST",), most_bytes=reading.MAX_LIST_BYTES + (1 << 20)
+    bp,
+    f"{_PATH}/check",
+    Permission.works_accept,
+    ("POST",),
+    most_bytes=reading.MAX_LIST_BYTES + (1 << 20),
+    too_large=msg(
+        "A list of over 128 MB must be checked on the server. Ask the operator to run “rensho check-list”."
+    ),
 )
 def check_list(campaign_id: str) -> ResponseReturnValue:
     """Store an uploaded list and read its first rows.
