@@ -198,7 +198,7 @@ def test_review_warns_of_running_check_and_unchecked_lists(letter, site):  # noq
 def test_officer_summary_counts_list_submitted_after_the_check(app, letter, is_checked):  # noqa: F811
     if not is_checked:
         check(letter)
-    submit(letter, "Acme, Inc.", "Found")
+    submit(letter, "Acme, Inc.", "Found", "Late")
     if is_checked:
         check(letter)
     view = send(letter)
@@ -207,3 +207,4 @@ def test_officer_summary_counts_list_submitted_after_the_check(app, letter, is_c
     frozen = db.read(freezing.preview_issuance, letter.staff, round_id=view.id)
     contents = db.fetch(count_contents, frozen, record, schedule)
     assert contents.works.unchecked_lists == (0 if is_checked else 1)
+    assert contents.works.unanswered_matches == (1 if is_checked else 0)

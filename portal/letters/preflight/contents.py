@@ -21,7 +21,7 @@ from portal.signoffs.schedule.snapshots import count_disputed_works
 from portal.signoffs.sign_on.models import select_pending_count
 from portal.signoffs.supporters import Supporter
 from portal.works import service as works
-from portal.works.published_lists.service import count_unchecked
+from portal.works.published_lists.service import count_unanswered, count_unchecked
 
 
 @dataclass(frozen=True)
@@ -49,6 +49,7 @@ class WorksContents:
     """The signatories whose signature covers no list."""
     unchecked_lists: int = 0
     """The number of signed lists that were submitted after the check that the annex cites."""
+    unanswered_matches: int = 0
 
 
 @dataclass(frozen=True)
@@ -114,6 +115,7 @@ def _count_works(
         member_id: submissions[member_id] for member_id in signed_submissions if member_id in submissions
     }
     cited = frozen.frame.get("published_list")
+    unanswered = count_unanswered(session, cited["check"]) if cited else {}
     signed_ids = [submission_id for submission_id in signed_submissions.values() if submission_id]
     return WorksContents(
         scheduled=Visibility(public, visible - public, len(listed) - visible),
@@ -128,6 +130,7 @@ def _count_works(
             if signed_submissions[member_id]
         ),
         unchecked_lists=count_unchecked(session, cited["check"], signed_ids) if cited else 0,
+        unanswered_matches=sum(count for key, count in unanswered.items() if signed_submissions.get(key)),
         without_list=tuple(
             line
             for line in frozen.roll

@@ -293,7 +293,7 @@ def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]
             mark = phrase[0]
         if mark is None and _LISTING_HEADING.search(report.headings[position]):
             mark = find_listing_mark(cells)
-        if mark:
+        if mark and not _NAME_HEADING.fullmatch(report.headings[position]):
             message = msg(
                 "The skipped column “%(column)s” contains “%(text)s”. Check whether works with this "
                 "value may be listed in the letter.",
@@ -314,6 +314,8 @@ _LISTING_HEADING: Final = re.compile(
     r"掲載|公開|公表|秘|\blist|\bpublic\b|\bpublish\b|disclos|confiden|vertraulich|secret|embargo|\bnda\b",
     re.IGNORECASE,
 )
+_NAME_HEADING: Final = re.compile(r"(?i)(?:album|series)(?:.?(?:name|title))?")
+"""Columns in which "Confidential" is a name."""
 _CONFIDENTIAL_PHRASE: Final = re.compile("掲載不可|公開不可|非公開|社外秘|[Dd]o not (?:list|publish)")
 """Marks that also count within a remark."""
 _CONFIDENTIAL_MARKS: Final = frozenset(

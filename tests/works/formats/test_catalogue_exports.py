@@ -23,4 +23,4 @@ def test_inch_mark_in_a_row_of_another_width_is_rejected():
 def test_rights_column_is_skipped_only_if_no_value_fits(other, is_skipped):
     result = read_works_file(f"Title,Rights\nBoats,In copyright\nMarket,{other}\n".encode())
     assert (len(result.rows) == 2) is is_skipped
-    assert ("unused-column" in {notice.code for notice in result.notices}) is is_skipped
+    assert ("unused-column" in {notice.code for notice in result.report.notices}) is is_skipped
