@@ -105,7 +105,8 @@ def countersign_letter(
     _require_countersignable(session, act, view, countersigning)
     take_snapshot(session, act, row, SnapshotEvent.countersigned)
     require_changes_seen(session, round_id, act.at, changes_digest, entries)
-    officer = _describe_officer(session, act, letter.languages, translations or {})
+    names, title = _get_printed_name_and_title(session, act, letter.languages)
+    officer = translate_officer(session, act, names, title, translations or {})
     _insert_countersignature(session, act, view, officer, authority, entries)
     if _complete_if_fully_signed(session, act, row, countersigning) and ask_to_issue:
         emails.notify_staff(
@@ -183,7 +184,8 @@ def preview_countersignature(session: Session, act: Actor, *, round_id: str) -> 
     require_permission(act, Permission.countersignature_place, to_look=True)
     row = get_round_row(session, round_id)
     letter = drafting.load_letter(session, row.letter_id)
-    officer = _describe_officer(session, act, letter.languages, {})
+    names, title = _get_printed_name_and_title(session, act, letter.languages)
+    officer = translate_officer(session, act, names, title, {})
     return CountersignaturePreview(
         officer.names,
         officer.title,
@@ -233,9 +235,9 @@ def _require_printable(texts: Iterable[str]) -> None:
             )
 
 
-def _describe_officer(
-    session: Session, act: Actor, languages: tuple[str, ...], translations: Mapping[str, str]
-) -> PrintedOfficer:
+def _get_printed_name_and_title(
+    session: Session, act: Actor, languages: tuple[str, ...]
+) -> tuple[dict[str, str], dict[str, str]]:
     """Return the officer's printed name and title in each language of the letter."""
     seat = next(
         (
@@ -249,7 +251,7 @@ def _describe_officer(
     fallback_title = next(iter(titles.values()), act.authority)
     name = seat.person_name if seat else act.person_name
     title = {language: titles.get(language) or fallback_title for language in languages}
-    return translate_officer(session, act, dict.fromkeys(languages, name), title, translations)
+    return dict.fromkeys(languages, name), title
 
 
 def _complete_if_fully_signed(
