@@ -6,6 +6,7 @@ in the schedule too. Version 5 is a new design, with a signature block and the J
 and joint issuers. Version 7 starts in the recipient's language, and prints Japanese labels only in a letter
 that has a Japanese text. It also repeats legends on later pages and lists signatories down the columns.
 Version 8's certificate no longer implies that every signer at Standard assurance used a personal link.
+Its schedule omits unstated types and empty columns, and prints URLs.
 """
 
 from __future__ import annotations

@@ -218,4 +218,4 @@ class ScheduleRow:
     has_absent_owner: bool = False
     creators: tuple[str, ...] = ()
     in_published_list: bool = False
-    urls: tuple[str, ...] = ()
+    url: str = ""

@@ -362,7 +362,7 @@ def _collect_works(
                 kind=get_printed_kind(row.kind) if layout >= 8 else row.kind,
                 year=row.year,
                 identifiers=list_printed_identifiers(
-                    row.identifiers, row.urls if informed_ids.issuperset(owners) else ()
+                    row.identifiers, row.url if informed_ids.issuperset(owners) else ""
                 ),
                 consent=max(consents, key=_CONSENTS_BY_STRICTNESS.index),
                 has_absent_owner=row.has_absent_owner,

@@ -198,7 +198,7 @@ def _build_works_chart(letter: LayoutContext, summary: Mapping[str, Any], name: 
         label = " / ".join(
             dict.fromkeys(get_work_kind_label(row["kind"], language) for language in letter.languages)
         )
-        counts[label][row["year"]] = row["works"]
+        counts[label or "—"][row["year"]] = row["works"]
     bins, rows = bars.bin_by_year(counts)
     descriptions = []
     for label, (row, undated) in rows.items():

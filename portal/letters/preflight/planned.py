@@ -89,7 +89,7 @@ def _load_works(session: Session, submission_id: str) -> list[records.ScheduledW
             titles={code: title for code, title in (("ja", row.title_ja), ("en", row.title_en)) if title},
             kind=get_printed_kind(row.kind.value),
             year=row.year,
-            identifiers=list_printed_identifiers(map(str, row.identifiers), [row.url]),
+            identifiers=list_printed_identifiers(map(str, row.identifiers), row.url),
             consent=records.Consent(row.consent or records.Consent.withheld),
             creators=row.creators,
         )

@@ -443,5 +443,5 @@ def _build_schedule_row(
         consent=get_narrowest_consent(rows),
         in_published_list=len(marked) == len(owners),
         creators=next((row.creators for row in rows if row.creators), ()),
-        urls=tuple(row.url for row in rows if row.url),
+        url=next((row.url for row in rows if row.url), ""),
     )

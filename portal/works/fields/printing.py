@@ -1,4 +1,4 @@
-"""A work's type and URLs as a schedule prints them, from layout 8."""
+"""A work's type and URL as a schedule prints them, from layout 8."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ def get_printed_kind(kind: str) -> str:
     return "" if kind == WorkKind.other else kind
 
 
-def list_printed_identifiers(identifiers: Iterable[str], urls: Iterable[str]) -> tuple[str, ...]:
-    """Return *identifiers*, then each URL or the ID in it, without duplicates.
+def list_printed_identifiers(identifiers: Iterable[str], url: str) -> tuple[str, ...]:
+    """Return *identifiers*, then the URL or the ID in it, without duplicates.
 
     A URL is percent-encoded, so that any font can print it. It is left out if it is then too long for a
     table row, or is not a plain web address, such as one with a password.
     """
     printed = list(identifiers)
-    for url in filter(get_url_key, urls):
+    if get_url_key(url):
         if found := find_identifiers(WorkField.url, url, guess=False)[0]:
             printed += map(str, found)
         elif len(encoded := quote(url, safe=punctuation)) <= MAX_URL:

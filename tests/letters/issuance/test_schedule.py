@@ -59,7 +59,7 @@ def test_url_is_listed_only_if_the_signing_form_said_so(tmp_path, database, monk
     ],
 )
 def test_url_is_printed_once_as_its_id_or_in_ascii(url, printed):
-    assert list_printed_identifiers(["IMDb tt0000001"], [url]) == ("IMDb tt0000001", *printed)
+    assert list_printed_identifiers(["IMDb tt0000001"], url) == ("IMDb tt0000001", *printed)
 
 
 def test_url_can_be_taken_back_and_a_type_added_after_signing():

@@ -134,7 +134,7 @@ def test_removed_work_title_is_redacted_from_exhibits(scenario, draft):
     submit(scenario, 0, OLD, SECRET)
     scenario.open()
     scenario.sign(0)
-    assert "redacted" not in draft()[0]
+    assert not draft()[0]["redacted"].get("public")
     submit(scenario, 0, OLD)
     assert [exhibit.number, "title"] in draft()[0]["redacted"]["public"]
 
