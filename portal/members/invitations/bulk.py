@@ -131,7 +131,9 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
         problems.append(problem)
     if not line_roles or not line_roles <= MEMBER_ROLES:
         problems.append(msg("Select at least one of the available roles."))
-    if problem := get_authority_error(line_roles, line.authority):
+    position = next(iter(line.title.values()), "") if Role.signatory in line_roles else ""
+    authority = line.authority or position
+    if problem := get_authority_error(line_roles, authority):
         problems.append(problem)
     if member is not None and not problems:
         # The same company can appear once by code and once by name.
@@ -154,7 +156,7 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
         line_roles,
         line.title,
         line.language or language,
-        line.authority,
+        authority,
         tuple(problems),
         suggestions,
     )

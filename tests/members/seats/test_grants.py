@@ -316,3 +316,10 @@ def test_address_correction_and_referral_pages_prompt_for_step_up(manager, path,
     assert re.search(r"<details class=.ask ask-primary. open", html) or path == "address"
     manager.post(f"{invitation_path}/{path}", page=page, **arguments, **code())
     assert NEXT in [row.email for row in _invitations()]
+
+
+def test_bulk_invitation_takes_a_signers_job_title_as_the_basis_of_authority(mizuki):
+    act = make_actor(Role.case_manager, at=AT)
+    lines, _ = members.read_invitation_lines(f"Member,Email,Title\nmizuki,{AYA},CEO\nmizuki,{NEXT},")
+    plan = db.read(members.plan_invitations, act, lines=lines, roles=[Role.signatory])
+    assert [(row.authority, bool(row.problems)) for row in plan.rows] == [("CEO", False), ("", True)]
