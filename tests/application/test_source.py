@@ -17,6 +17,7 @@ NON_SECRET_RANDOM = {("portal/jobs/queue.py", "random"), ("portal/api/webhooks/d
 """Jitter for retries."""
 SQL_FUNCTIONS = {"text", "exec_driver_sql", "execute", "scalar", "scalars"}
 DYNAMIC_SQL_MODULES = {
+    "portal/campaigns/case_facts.py",  # Creates views from its own constants.
     *(f"portal/db/{name}.py" for name in ("statements", "engines", "migrations")),
     "portal/ops/backup/dump.py",
     # These give DuckDB only constants and column numbers.
@@ -148,6 +149,7 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
         "portal/drafting/text/quantities.py",
         "portal/lib/contacts/addresses.py",
         "portal/lib/contacts/splitter.py",
+        "portal/lib/mentions.py",
         "portal/lib/pdf/text/sequences.py",
         "portal/lib/tables/skipped_rows.py",
         "portal/lib/tables/values/dates.py",
