@@ -87,6 +87,7 @@ def test_exhibit_with_a_withheld_description_has_no_text_or_image(app, case, mon
     monkeypatch.setattr(module, "is_withheld", lambda *args: "teal" in str(args[-1]))
     text, images = download(Visitor(app).start_session())
     assert ("teal" in text, "maroon" in text, images) == (False, True, 1)
+    assert "Annex A: Exhibits" in download(Visitor(app))[0]
 
 
 def test_link_shows_no_exhibit_at_strict_assurance(app, case):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from portal.core.i18n.messages import LazyMessage, msg
@@ -39,6 +39,7 @@ def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator
     def clean(text: LazyMessage | str) -> str:
         return replace_missing_glyphs(text if isinstance(text, str) else text.render(language), language)
 
+    letter = replace(letter, is_for_approval=True)
     yield from layout_texts(letter)
     yield from layout_exhibits(letter, ())
     if letter.has_schedule:

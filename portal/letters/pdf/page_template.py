@@ -76,6 +76,8 @@ class LayoutContext:
 
     record: Mapping[str, Any]
     pictures: Mapping[str, PdfImage] = field(default_factory=dict)
+    is_for_approval: bool = False
+    """Whether this is a signer's copy, which also lists the exhibits that its reader may not see."""
 
     def get_image(self, named: Mapping[str, Any]) -> PdfImage:
         """Return the image for the record's reference *named*. Raise `ValueError` if it was not supplied."""

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from portal.signoffs.disclosure.matcher import Matcher
-from portal.signoffs.disclosure.passages import iter_exhibit_mentions
+from portal.signoffs.disclosure.passages import EXHIBIT_FIELDS, iter_exhibit_mentions
 
 _UNNAMED: Final[Mapping[str, str]] = {"en": "a member not named here", "ja": "ここに名を掲げない会員"}
 _NO_TITLE: Final[Mapping[str, str]] = {
@@ -100,6 +100,12 @@ def redact_exhibits(
             }
         redacted.append(remaining)
     return redacted
+
+
+def is_exhibit_withheld(exhibit: Mapping[str, Any]) -> bool:
+    """Return True if an edition's exhibit has at most its number, capture time and hash."""
+    has_title = any(title not in _NO_TITLE.values() for title in exhibit.get("title", {}).values())
+    return not has_title and not any(exhibit.get(key) for key in {*EXHIBIT_FIELDS, "picture"} - {"title"})
 
 
 def select_exhibits(exhibits: Sequence[Mapping[str, Any]], is_public: bool) -> list[Mapping[str, Any]]:

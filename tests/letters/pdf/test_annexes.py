@@ -30,6 +30,10 @@ def build_record(members=(FIRST, SECOND), **details):
     return schema.build_full_record(letter, members, WORKS, salt=SALT)
 
 
+def build_sections(text):
+    return {"en": [{"id": "s1", "heading": "", "blocks": [{"id": "p1", "kind": "paragraph", "text": text}]}]}
+
+
 def lay_out(part, full, **changes):
     projection, schedule = editions.project_record(full, schema.EditionKind.public, WORKS)
     letter = LayoutContext({**projection, "languages": ["en"], "prevails": "en", **changes})
@@ -70,8 +74,30 @@ def test_public_edition_has_only_the_number_of_an_addressee_only_exhibit():
     assert public["exhibits"] == [{"number": 2, "addressee_only": True}]
     assert addressee["exhibits"] == record["exhibits"]
     assert not find_hidden_mentions(record, schema.EditionKind.public)
-    assert lay_out(layout_exhibits, record)[-1].text == "Exhibit 2 is provided to the addressee only."
+    assert not lay_out(layout_exhibits, record)
+    cited = lay_out(layout_exhibits, record, sections=build_sections("See Exhibit 2."))
+    assert cited[-1].text == "Exhibit 2 is provided to the addressee only."
     assert "addressee_only" not in build_record()["exhibits"][0]
+
+
+@pytest.mark.parametrize(
+    ("layout", "omitted", "text", "is_attached"),
+    [
+        (8, ["title", "prompt"], "We object to the exhibition.", False),
+        (8, ["title", "prompt"], "See Exhibit 1.", True),
+        (8, ["title", "prompt"], "証拠１のとおりです。", True),
+        (8, ["title", "prompt"], "Annex B lists our works.", True),
+        (8, ["title"], "We object.", True),
+        (8, ["prompt"], "We object.", True),
+        (7, ["title", "prompt"], "We object.", True),
+    ],
+)
+def test_annex_of_withheld_exhibits_is_omitted_unless_cited(layout, omitted, text, is_attached):
+    record = build_record(prompt="a cloud") | {"redacted": {"public": [[1, field] for field in omitted]}}
+    changes = {"layout": layout, "sections": build_sections(text)}
+    assert bool(lay_out(layout_exhibits, record, **changes)) is is_attached
+    heading = lay_out(layout_schedule, record, **changes)[1]
+    assert heading.text.startswith("Annex B" if is_attached else "Annex A")
 
 
 def test_record_omits_details_that_an_exhibit_lacks():

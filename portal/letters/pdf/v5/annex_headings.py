@@ -2,14 +2,30 @@
 
 from __future__ import annotations
 
+import json
+import re
+from typing import Final
+
 from portal.core.annexes import ANNEX_NAMES, AnnexKind, AnnexLetters, assign_annex_letters
 from portal.letters.pdf.page_template import LayoutContext, build_heading
+from portal.letters.record.redaction import is_exhibit_withheld
 from portal.lib.pdf.pagination import TextBlock
+
+_CITATION: Final = re.compile(r"(?i:exhibits?|annex(?:es)?)\b|別紙|証拠\s?[第\d一二三四五六七八九十]")
+"""A reference to an exhibit, or to any annex, whose letter depends on whether the exhibits are attached."""
+
+
+def has_exhibits_annex(letter: LayoutContext) -> bool:
+    """Return True if there are exhibits. From layout 8, the edition must show one or the text cite one."""
+    exhibits = letter.record.get("exhibits") or ()
+    if letter.layout < 8 or letter.is_for_approval or not all(map(is_exhibit_withheld, exhibits)):
+        return bool(exhibits)
+    return bool(exhibits and _CITATION.search(json.dumps(letter.record["sections"], ensure_ascii=False)))
 
 
 def get_annex_letters(letter: LayoutContext) -> AnnexLetters:
     return assign_annex_letters(
-        bool(letter.record.get("exhibits")), letter.has_schedule, "published_list" in letter.record
+        has_exhibits_annex(letter), letter.has_schedule, "published_list" in letter.record
     )
 
 

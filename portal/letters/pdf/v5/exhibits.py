@@ -14,7 +14,7 @@ from portal.letters.pdf.page_template import (
     build_small_text,
 )
 from portal.letters.pdf.v3.annexes import build_exhibit_image
-from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters
+from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters, has_exhibits_annex
 from portal.letters.pdf.v5.conventions import format_date, to_local_time
 from portal.letters.record.schedule import ScheduleRow
 from portal.lib.pdf.canvas import get_sans_family
@@ -50,9 +50,9 @@ _GUTTER: Final = 9.0
 
 
 def layout_exhibits(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
-    """Yield the annex, or nothing if there are no exhibits. *works* is this edition's schedule."""
+    """Yield the annex, or nothing if it is not attached. *works* is this edition's schedule."""
     exhibits: Sequence[Mapping[str, Any]] = letter.record.get("exhibits") or ()
-    if not exhibits:
+    if not has_exhibits_annex(letter):
         return
     yield PageBreak()
     yield build_annex_heading(letter, "exhibits")

@@ -10,7 +10,7 @@ from portal.core.list_annex import MARK, build_list_annex_text
 from portal.letters.pdf.labels import format_count
 from portal.letters.pdf.page_template import LayoutContext, build_paragraph, build_small_text
 from portal.letters.pdf.v3.annexes import build_totals_table, build_works_table
-from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters
+from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters, has_exhibits_annex
 from portal.letters.pdf.v5.conventions import format_date
 from portal.letters.record.schedule import ScheduleRow
 from portal.letters.record.supporters import count_supporters
@@ -50,7 +50,7 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     """Yield the annex, or nothing if the letter has no schedule. A short one may follow the exhibits."""
     if not letter.has_schedule:
         return
-    yield OptionalPageBreak() if letter.record.get("exhibits") or not works else PageBreak()
+    yield OptionalPageBreak() if has_exhibits_annex(letter) or not works else PageBreak()
     yield build_annex_heading(letter, "schedule")
     languages = letter.label_languages
     if not works:
