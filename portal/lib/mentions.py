@@ -152,11 +152,12 @@ def _is_mention(term: Term, span: _Span, is_title_field: bool) -> bool:
         script_count = sum(bool(re.search(f"[{script}]", words)) for script in _MIN_JOINED_LENGTHS)
         return len(key) >= (5 if script_count > 1 else 9)
     # An ordinary phrase has a capital only at the start of a sentence. In a URL, a title has none.
-    later = _TOKEN.findall(words)[1:]
+    first, *later = _TOKEN.findall(words)
     has_capital = any(len(word) > 1 and word.isalpha() and not word.islower() for word in later)
     if len(key) >= _DISTINCTIVE_LENGTH:
         return has_capital or len(later) >= 4 or bool(later and " " not in words)
-    return has_capital and len(later) >= 2
+    # Two words need a capital each. An article's does not count: "The House passed the bill".
+    return has_capital and (len(later) >= 2 or not (first.islower() or fold(first) in {"the", "a", "an"}))
 
 
 def _repeats(span: _Span, source: _Span) -> bool:

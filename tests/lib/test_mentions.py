@@ -6,6 +6,7 @@ from portal.lib.mentions import Term, TermIndex
 
 NAMES = ["Aoba Animation Ltd", "Next plc", "株式会社ベース"]
 TITLES = ["The House", "September", "Let Me Know", "Starfall Odyssey Vol. 2", "約束", "星降る夜の旅", "Us"]
+TITLES += ["Red Comet"]
 TERMS = [*map(Term, NAMES), *(Term(title, is_title=True) for title in TITLES)]
 
 
@@ -17,6 +18,7 @@ def find(text, **options):
     "text",
     [
         "The bill passed the House the next day.",
+        "The House saw a red comet. Red comet tails are rare.",
         "Captured in **September**. Let me know.",
         "This binds the association (“us”).",
         "データベースの削除を約束した。",
@@ -37,6 +39,7 @@ def test_ordinary_words_are_not_mentions(text):
         ("They copied *September*.", TITLES[1]),
         ("They copied Let Me Know.", TITLES[2]),
         ("They copied Starfall Odyssey.", TITLES[3]),
+        ("They will not block Red Comet.", TITLES[7]),
         ("『約束。』の複製", TITLES[4]),
         ("星降る夜の旅の複製", TITLES[5]),
     ],

@@ -74,7 +74,7 @@ class MemberForm(Form):
     contact_title = StringField(_l("Contact job title"), [Length(max=200)])
     contact_language = SelectField(
         _l("Contact language"),
-        choices=[("", _l("Detect from the name")), ("en", "English"), ("ja", "日本語")],
+        choices=[("", _l("Detect from the name")), *LANGUAGE_NAMES.items()],
         validate_choice=False,  # Released clients omit it. The registry validates it.
     )
     contact_email = StringField(_l("Contact email address"), [Length(max=320)])
