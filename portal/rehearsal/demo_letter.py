@@ -143,8 +143,14 @@ def publish_demo_letter(at: datetime, house: Installation) -> None:
     officer = scenario.actor_for_seat(next(seat for seat in officers if seat.roles == {Role.officer}), at)
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), at)
     db.run(signoffs.close_round, staff, round_id=round_.id)
-    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(signoffs.countersign_letter, officer, round_id=round_.id, ask_to_issue=False, **digests)
+    db.run(
+        signoffs.countersign_letter,
+        officer,
+        round_id=round_.id,
+        revision_digest=round_.revision_digest,
+        frame_digest=round_.frame_digest,
+        ask_to_issue=False,
+    )
     issue = scenario.seal_letter(staff, round_.letter_id, house)
     db.run(letters.publish_issue, staff, issue_id=issue.id)
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), now)
