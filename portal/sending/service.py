@@ -116,10 +116,8 @@ def send_for_signature(
     # Only a sender who reviewed the changed exhibits restarts signing, never a repeated request.
     if review.sent_round is not None and review.has_changed_exhibits and seen is not None:
         _require_current(review, seen)
-        reason = msg("The exhibits have changed, so you will be asked to sign again.")
-        signoffs.cancel_round(
-            session, act, round_id=review.sent_round.id, reason=reason.render(review.document.prevails)
-        )
+        note = msg("The exhibits have changed since signing opened.").render(review.document.prevails)
+        signoffs.cancel_round(session, act, round_id=review.sent_round.id, reason=note, notify=False)
     elif review.sent_round is not None:
         if not _is_repeat(session, act, review.sent_round, review.matches, deadline):
             raise Conflict(ALREADY_SENT_MESSAGE)

@@ -20,6 +20,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.rounds import progress
 from tests.conftest import make_actor
+from tests.sending.link_visitor import JANE, read_mail
 from tests.sending.review_page import site  # noqa: F401 - a fixture
 
 pytestmark = pytest.mark.both_databases
@@ -203,7 +204,11 @@ def test_exhibit_added_during_signing_is_sent_without_rewording_the_letter(vote)
     assert vote.office.send(deadline=first.deadline, rule="unanimity").id == first.id
     assert "The exhibits have changed" in vote.edit("feees", "feees").text
     deadline = f"{first.deadline:%Y-%m-%dT%H:%M}"
+    earlier = read_mail(JANE)
     vote.site.post(vote.staff, f"{vote.draft}/review", send="1", deadline=deadline, officers_needed="1")
+    [email] = [email for email in read_mail(JANE) if email not in earlier]
+    assert email.startswith("The letter has changed: please sign again")
+    assert "The exhibits have changed" in email
     [second] = [
         view for view in vote.read(signoffs.list_letter_rounds, first.letter_id) if view.state == "open"
     ]

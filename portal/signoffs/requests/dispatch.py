@@ -198,11 +198,15 @@ def _is_same_comment_request(old: SignatureRequest, row: SignatureRequest) -> bo
 
 
 def compare_stages(session: Session, old: SignatureRequest, stage: Stage) -> Purpose:
-    """Return the purpose of a repeated request, depending on whether the text changed since *old*."""
+    """Return the purpose of a repeated request, depending on what has changed since *old*."""
     last_revision_id = session.get_one(Round, old.round_id).revision_id if old.round_id else old.draft_id
-    if last_revision_id == stage.revision_id:
-        return Purpose.ask
-    return Purpose.sign_again if stage.round and old.round_id else Purpose.revised
+    is_revised = last_revision_id != stage.revision_id
+    if not (stage.round and old.round_id):
+        return Purpose.revised if is_revised else Purpose.ask
+    if is_revised:
+        return Purpose.sign_again
+    before, after = (session.get_one(Round, key).frame for key in (old.round_id, stage.round.id))
+    return Purpose.ask if before.get("exhibits") == after.get("exhibits") else Purpose.exhibits_changed
 
 
 def replace_request(

@@ -47,6 +47,8 @@ class Purpose(Enum):
     """Like ``revised``, for someone who was asked to sign the earlier text."""
     link = auto()
     """Only deliver a link: the company has answered, or the vote is over."""
+    exhibits_changed = auto()
+    """Like ``sign_again``, when the text is the same but its exhibits are not."""
 
 
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:
@@ -311,7 +313,8 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
         "for_comments": stage.round is None,
         "original": stage.round and stage.round.frame.get("supplements"),
         "reminder": purpose is Purpose.remind,
-        "revised": purpose is Purpose.sign_again,
+        "revised": purpose in {Purpose.sign_again, Purpose.exhibits_changed},
+        "exhibits_changed": purpose is Purpose.exhibits_changed,
         "link_only": purpose is Purpose.link,
         "note": drafting.load_revision(session, stage.revision_id).note if is_revised else "",
     }

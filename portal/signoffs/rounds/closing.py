@@ -108,8 +108,10 @@ def _require_objection_period_over(session: Session, act: Actor, view: RoundView
         )
 
 
-def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) -> RoundView:
-    """Cancel an open round and email the reason to every member on the roll."""
+def cancel_round(
+    session: Session, act: Actor, *, round_id: str, reason: str, notify: bool = True
+) -> RoundView:
+    """Cancel an open round and email the reason to its roll. Without *notify*, the caller does that."""
     require_permission(act, Permission.round_cancel)
     row = db.lock_row(session, Round, round_id)
     reason = reason.strip()
@@ -118,7 +120,7 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
             [FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))]
         )
     require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason, act=act)
-    return _mark_cancelled(session, act, row, reason)
+    return _mark_cancelled(session, act, row, reason, notify=notify)
 
 
 def close_round_if_due(session: Session, act: Actor, round_id: str, *, notify: bool = True) -> RoundView:
