@@ -269,7 +269,9 @@ def test_email_to_test_inbox_is_not_a_delivery_and_rehearsal_subject_is_marked(o
     settings = office.house.settings
     without_server = replace(office.house, settings=replace(settings, mail="inbox"))
     office.app.extensions["rensho-house"] = without_server
-    assert "would not reach the recipient" in office.read(office.path)
+    page = office.read(office.path)
+    assert "would not reach the recipient" in page
+    assert page.count("Recipient edition, ") == 1
     office.send(house=without_server)
     office.work()
     (delivery,) = office.correspondence().deliveries
