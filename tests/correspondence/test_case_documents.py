@@ -359,3 +359,15 @@ def test_japanese_follow_up_keeps_the_closing_that_pairs_with_its_salutation(iss
     case = documents.EscalationCase(letter, issued.get_addenda(), ())
     first, *_, last = documents.build_follow_up_letter(case, LATE).iter_blocks("ja")
     assert (first.text, last.text, last.kind) == ("拝啓", "敬具", BlockKind.closing)
+
+
+def test_documents_about_a_us_letter_have_us_dates(issued):
+    deliver(issued)
+    respond(issued, "refused")
+    staff, campaign_id = issued.scenario.staff, issued.scenario.campaign_id
+    chronology = db.read(get_chronology, staff, campaign_id=campaign_id, zone="Asia/Tokyo", today=LATE)
+    letter = {**issued.letter.editions[0].projection, "presentation": {"spelling": "us"}}
+    case = documents.EscalationCase(letter, issued.get_addenda(), chronology.view.demands, chronology, LATE)
+    for document in (documents.build_follow_up_letter(case, LATE), documents.build_regulator_letter(case)):
+        assert "November 21, 2026" in render(document)
+        assert not re.findall(r"\d+ [A-Z][a-z]+ 202[67]", render(document))

@@ -79,7 +79,7 @@ class EscalationCase:
             ),
             "subject": multilingual_message(self.letter["subject"]),
             "reference": self.letter["reference"],
-            "day": format_day(date.fromisoformat(self.letter["date"])),
+            "day": format_day(date.fromisoformat(self.letter["date"]), self.letter),
         }
 
     @property
@@ -326,14 +326,14 @@ def _iter_introduction(case: EscalationCase, deadline: date) -> Iterator[LazyMes
         yield msg(
             "Thank you for your response to %(reference)s, which we received on %(day)s.",
             reference=issue.reference,
-            day=format_day(at.date()),
+            day=format_day(at.date(), case.letter),
         )
     yield (
         msg("We ask you to address the outstanding demands below by the dates stated.")
         if case.demands
         else msg(
             "We ask you to consider the matters raised in our letter and to reply in writing by %(day)s.",
-            day=format_day(deadline),
+            day=format_day(deadline, case.letter),
         )
     )
     if case.demands and not case.from_template:  # A pasted request may have its old date in its text.
@@ -362,8 +362,8 @@ def _iter_recap(
     if case.today and status.current_deadline and is_answer_missing(status, case.chronology):
         yield msg(
             "We last asked for an answer by %(deadline)s and, as of %(day)s, were still awaiting it.",
-            deadline=format_day(status.current_deadline),
-            day=format_day(case.today),
+            deadline=format_day(status.current_deadline, case.letter),
+            day=format_day(case.today, case.letter),
         )
 
 
@@ -386,7 +386,7 @@ def _find_wording(case: EscalationCase, status: DemandStatus, language: str) -> 
 
 def _list_date_and_sender(case: EscalationCase) -> list[LazyMessage]:
     sender = multilingual_message(case.letter["association"]["names"])
-    return [format_day(case.today), sender] if case.today else [sender]
+    return [format_day(case.today, case.letter), sender] if case.today else [sender]
 
 
 def _build_complaint_part(case: EscalationCase) -> DocumentPart:
@@ -406,7 +406,10 @@ def _build_background(case: EscalationCase, *, with_letters: bool = True) -> lis
     return [
         (msg("Product concerned"), [multilingual_message(names) for names in products.values()]),
         (msg("Our correspondence"), summaries),
-        (msg("Course of events"), list(iter_history(case.chronology, exchanges_only=with_letters))),
+        (
+            msg("Course of events"),
+            list(iter_history(case.chronology, exchanges_only=with_letters, record=case.letter)),
+        ),
     ]
 
 
@@ -468,7 +471,7 @@ def _build_outcome_part(case: EscalationCase) -> DocumentPart:
     paragraphs = []
     for status in case.demands:
         cited = replace(status, reference=status.reference or case.letter["reference"])
-        wording, *history = iter_demand_history(cited, case.chronology, case.today)
+        wording, *history = iter_demand_history(cited, case.chronology, case.today, case.letter)
         paragraphs += [wording, _join(history)]
     note = msg(
         "The demands are quoted as we put them to %(addressee)s and use the terms of our letter. The "

@@ -2,29 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, date
+from typing import Any
 
 from portal.core.i18n.messages import LazyMessage, join_messages, msg, multilingual_message
 from portal.correspondence.chronology import Chronology
 from portal.correspondence.demand_status import Assessment, DemandStatus, Mention
 from portal.correspondence.labels import ASSESSMENT_LABELS
-from portal.letters.pdf.labels import format_western_date
+from portal.letters.pdf.page_template import LayoutContext
+from portal.letters.pdf.v5.conventions import format_date
 
 
-def format_day(day: date) -> LazyMessage:
-    return multilingual_message({language: format_western_date(day, language) for language in ("en", "ja")})
+def format_day(day: date, record: Mapping[str, Any] | None = None) -> LazyMessage:
+    """Format *day* as the letter with *record* does. Without one, English has the day first."""
+    letter = LayoutContext(record or {})
+    return multilingual_message({language: format_date(letter, day, language) for language in ("en", "ja")})
 
 
-def iter_history(chronology: Chronology | None, *, exchanges_only: bool = False) -> Iterator[LazyMessage]:
+def iter_history(
+    chronology: Chronology | None, *, exchanges_only: bool = False, record: Mapping[str, Any] | None = None
+) -> Iterator[LazyMessage]:
     """Yield a dated line for each event. Deadlines are left to `iter_demand_history`.
 
-    *exchanges_only* also omits when each letter was issued and published.
+    *exchanges_only* also omits when each letter was issued and published. See `format_day` for *record*.
     """
     omitted = {"deadline", "issued", "published"} if exchanges_only else {"deadline"}
     seen = set()
     for event in chronology.external_events if chronology else ():
-        line = msg("%(day)s: %(event)s", day=format_day(event.at.date()), event=event.message)
+        line = msg("%(day)s: %(event)s", day=format_day(event.at.date(), record), event=event.message)
         if outcomes := [
             msg("Demand %(n)s: %(text)s", n=number, text=ASSESSMENT_LABELS[outcome])
             for number, outcome in sorted(event.outcomes.items())
@@ -37,9 +43,12 @@ def iter_history(chronology: Chronology | None, *, exchanges_only: bool = False)
 
 
 def iter_demand_history(
-    status: DemandStatus, chronology: Chronology | None, today: date | None
+    status: DemandStatus,
+    chronology: Chronology | None,
+    today: date | None,
+    record: Mapping[str, Any] | None = None,
 ) -> Iterator[LazyMessage]:
-    """Yield a demand's wording, deadlines, later numbers and outcome."""
+    """Yield a demand's wording, deadlines, later numbers and outcome. See `format_day` for *record*."""
     demand = status.demand
     yield msg(
         "Demand %(n)s of %(reference)s: “%(text)s”",
@@ -48,13 +57,18 @@ def iter_demand_history(
         text=multilingual_message(demand.text),
     )
     if demand.deadline:
-        yield msg("The letter set a deadline of %(day)s.", day=format_day(demand.deadline))
-    yield from _iter_repeats_and_outcome(status, chronology)
+        yield msg("The letter set a deadline of %(day)s.", day=format_day(demand.deadline, record))
+    yield from _iter_repeats_and_outcome(status, chronology, record)
     if today and is_answer_missing(status, chronology):
         yield (
-            msg("As of %(day)s, no further answer to this demand had been received.", day=format_day(today))
+            msg(
+                "As of %(day)s, no further answer to this demand had been received.",
+                day=format_day(today, record),
+            )
             if status.answered_at
-            else msg("As of %(day)s, no answer to this demand had been received.", day=format_day(today))
+            else msg(
+                "As of %(day)s, no answer to this demand had been received.", day=format_day(today, record)
+            )
         )
 
 
@@ -72,14 +86,16 @@ def _count_before_answer(
     return sum(repeat.issue.reserved_at <= max(times) for repeat in repeats)
 
 
-def _iter_repeats_and_outcome(status: DemandStatus, chronology: Chronology | None) -> Iterator[LazyMessage]:
+def _iter_repeats_and_outcome(
+    status: DemandStatus, chronology: Chronology | None, record: Mapping[str, Any] | None
+) -> Iterator[LazyMessage]:
     """Yield each later letter with its deadline, and put the last answer in its place among them."""
     repeats = [m for m in status.mentions if m.issue.is_in_force and m.issue.reference != status.reference]
     answered = _count_before_answer(repeats, status, chronology)
     due, asked_in = status.demand.deadline, status.reference
     for index, later in enumerate(repeats):
         if index == answered:
-            yield from _iter_outcome(status, chronology)
+            yield from _iter_outcome(status, chronology, record)
         elif (index > answered or not status.answered_at) and _has_lapsed(asked_in, due, later, chronology):
             yield (
                 msg("No further answer had been received by then.")
@@ -94,9 +110,9 @@ def _iter_repeats_and_outcome(status: DemandStatus, chronology: Chronology | Non
         asked_in = ""
         if later.demand.deadline and later.demand.deadline > (due or date.min):
             due, asked_in = later.demand.deadline, later.issue.reference
-            yield msg("The new deadline was set at %(day)s.", day=format_day(due))
+            yield msg("The new deadline was set at %(day)s.", day=format_day(due, record))
     if answered == len(repeats):
-        yield from _iter_outcome(status, chronology)
+        yield from _iter_outcome(status, chronology, record)
 
 
 def _has_lapsed(reference: str, due: date | None, later: Mention, chronology: Chronology | None) -> bool:
@@ -108,9 +124,11 @@ def _has_lapsed(reference: str, due: date | None, later: Mention, chronology: Ch
     )
 
 
-def _iter_outcome(status: DemandStatus, chronology: Chronology | None) -> Iterator[LazyMessage]:
+def _iter_outcome(
+    status: DemandStatus, chronology: Chronology | None, record: Mapping[str, Any] | None
+) -> Iterator[LazyMessage]:
     if status.assessment is not Assessment.unanswered and status.answered_at:
-        day = format_day(status.answered_at.astimezone(chronology.zone if chronology else UTC).date())
+        day = format_day(status.answered_at.astimezone(chronology.zone if chronology else UTC).date(), record)
         yield {
             Assessment.met: msg("The response received on %(day)s met this demand.", day=day),
             Assessment.partly: msg("The response received on %(day)s met this demand only in part.", day=day),

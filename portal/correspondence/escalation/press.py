@@ -72,7 +72,10 @@ def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: b
         lines.append(msg("Demand %(n)s: “%(text)s”", n=demand.number, text=multilingual_message(demand.text)))
         if demand.deadline and demand in printed and not page.issue.is_statement:
             lines.append(
-                msg("The letter set a deadline of %(day)s.", day=narrative.format_day(demand.deadline))
+                msg(
+                    "The letter set a deadline of %(day)s.",
+                    day=narrative.format_day(demand.deadline, page.projection),
+                )
             )
     return PressText(
         {code: "\n\n".join(line.render(code) for line in lines) for code in page.projection["languages"]}
