@@ -370,4 +370,5 @@ def test_documents_about_a_us_letter_have_us_dates(issued):
     case = documents.EscalationCase(letter, issued.get_addenda(), chronology.view.demands, chronology, LATE)
     for document in (documents.build_follow_up_letter(case, LATE), documents.build_regulator_letter(case)):
         assert "November 21, 2026" in render(document)
-        assert not re.findall(r"\d+ [A-Z][a-z]+ 202[67]", render(document))
+        day_first = set(re.findall(r"\d+ [A-Z][a-z]+ 202[67]", render(document)))
+        assert day_first <= {"30 September 2026", "2 October 2026"}  # Quoted from the letter's text.
