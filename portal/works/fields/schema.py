@@ -69,6 +69,9 @@ _KANA = re.compile(r"[ァ-ヺー・ぁ-ゖ゛゜ｦ-ﾟ\s0-9０-９]*[ァ-ヺぁ
 _VOLUME = re.compile(
     r"(?i)[(（]?(?:第|vol(?:ume|\.)?)?\s?(?:\d{1,3}(?:\.\d)?|[ivxⅠ-Ⅻ①-⑳一二三四五六七八九十]+|[上中下前後])[巻編]?[)）]?"
 )
+_RIGHTS_STATEMENT = re.compile(
+    r"(?i)copyright|©|rights reserved|public domain|creative commons|\bcc[ -]?(?:by|0)|https?://"
+)
 _FOUR_DIGITS = re.compile(r"(?<!\d)\d{4}(?!\d)|年")
 
 
@@ -102,6 +105,11 @@ def _is_date(text: str) -> bool:
 def _is_rights(text: str) -> bool:
     """Also accept a negation, which must raise a question instead of being skipped."""
     return is_negation(text) or _can_parse(cell_parsers.parse_rights, text)
+
+
+def _holds_rights_statements(cells: Sequence[str]) -> bool:
+    """Return True for Dublin Core's "In copyright" and the like. Other text may limit the member's rights."""
+    return any(map(_RIGHTS_STATEMENT.search, cells)) and not any(map(_is_rights, cells))
 
 
 def _is_reading(text: str) -> bool:
@@ -207,8 +215,7 @@ class _WorksHeadingMatcher(HeadingMatcher):
                 for match in columns[position]
                 if match.exactness is Exactness.saved or self.can_hold(heading, match.key)
             ]
-            if heading.strip().lower() == "rights" and not any(map(_is_rights, samples[position])):
-                # In Dublin Core, this is a statement such as "In copyright".
+            if heading.strip().lower() == "rights" and _holds_rights_statements(samples[position]):
                 columns[position] = [
                     replace(match, exactness=Exactness.weak) if match.exactness is Exactness.exact else match
                     for match in columns[position]
