@@ -43,6 +43,7 @@ KIND_LABELS: dict[str, LazyMessage] = {name: email.label for name, email in EMAI
 """The labels of the emails in the log. The test email bypasses the queue, so it is never listed."""
 JOB_LABELS: dict[str, LazyMessage] = {
     "api.webhook": msg("Sending a webhook"),
+    "campaigns.report_mentions": msg("Checking shared texts for a withheld name"),
     "correspondence.announce_replies": msg("Notifying signatories of a response"),
     "errands.do": msg("Processing a large file"),
     "errands.tell": msg("Notifying a user that a file is ready"),

@@ -103,6 +103,8 @@ def test_copy_lists_a_merged_company_once(office):
 def test_copy_warns_of_a_name_that_is_not_public(site, office):
     office.edit("the fees", "the fees of Acme, Inc.")
     office.send()
+    code_page = Visitor(site.app).press("Approve and sign", title="Counsel", naming="unnamed")
+    code_page.enter_code("Confirm and sign")
     editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
     assert "which is not public" in site.get(office.staff, editor)
 

@@ -253,14 +253,14 @@ def test_request_with_voided_name_or_address_is_flagged_after_resending(app, des
     assert "Like a voided signature" in desk.status(app)
 
 
-def test_unnamed_supporter_in_the_text_is_flagged_and_voiding_is_suggested(app, office):
+def test_unnamed_supporter_in_the_text_is_flagged_and_the_officer_is_asked(app, office):
     office.edit("as they are", "as they are for Tidewater Writers Ltd")
     desk = Desk(office)
     ids = desk.ask("Tidewater Writers Ltd", naming="unnamed")
     assert desk.queue.requests[0].flags == ["mentioned"]
     desk.accept(ids)
     desk.close()
-    assert "Alternatively, void the supporter’s signature." in desk.status(app)
+    assert "Tidewater Writers Ltd has not agreed to be named" in desk.status(app)
 
 
 def test_supporters_are_exported_and_their_signers_are_found_once(app, desk):

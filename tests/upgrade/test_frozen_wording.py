@@ -29,7 +29,7 @@ def collect_letter_wording():
     ]
     return [
         labels.WORDS,
-        labels.KINDS,
+        {kind: words for kind, words in labels.KINDS.items() if kind != "article"},  # New in layout 8.
         [labels.REHEARSAL_STAMP, labels.DRAFT_STAMP],
         [labels.get_language_name(tag, language) for tag, language in product(tags, LANGUAGES)],
         [labels.format_utc_time(f"2027-{month:02}-05T00:05:00Z", "en") for month in range(1, 13)],

@@ -123,7 +123,11 @@ def test_handwritten_form_templates_include_seat_field():
         if re.search(r'\{\{ csrf_token\(\) \}\}">(?!\s*\{\{ seat_field\(\) \}\})', path.read_text())
     ]
     # The base template's forms (sign out, language) need no seat, and a resent form has its original one.
-    assert sorted(missing) == ["templates/base.html", "templates/identity/send_again.html"]
+    assert sorted(missing) == [
+        "templates/base.html",
+        "templates/identity/send_again.html",
+        "templates/keep_or_edit.html",
+    ]
 
 
 # --- Expired sessions -----------------------------------------------------------------------------

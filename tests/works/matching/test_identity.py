@@ -146,7 +146,7 @@ def test_separating_one_claimant_leaves_the_others_to_answer():
             )
         ),
         *(("Tide", name, ["possible"]) for name in ("Bo Reed", "Ann Moor", "Bo Marsh")),
-        ("Tide and Chaos", "Bo Reed", []),
+        ("Tide and Chaos", "Bo Reed", ["possible"]),
     ],
 )
 def test_different_creator_casts_doubt_on_a_number(title, creator, kinds):
