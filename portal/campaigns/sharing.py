@@ -31,6 +31,8 @@ EVERY_TEXT: Final = "\0all"
 """The key that hides all of a case's texts, until `correspondence.text_upgrade` has checked them."""
 MENTIONS_JOB: Final = "campaigns.report_mentions"
 _KEPT: Final = "campaigns:passage:kept"
+_EXHIBIT: Final = "\0exhibit "
+"""Prefixes the scope of an exhibit's text that staff shared."""
 
 
 def check_texts(
@@ -97,6 +99,23 @@ def require_shareable(
         unhide(session, campaign_id, text.strip())  # An earlier text with the same words may be hidden.
 
 
+def keep_exhibit_text(session: Session, act: Actor, campaign_id: str, text: str) -> None:
+    """Log that staff shared an exhibit's *text* and its passages, so that sealing does not hide it again.
+
+    `require_kept` is not enough, because it does not ask about a company that has made no choice.
+    """
+    mentions = find_secrets(session, campaign_id, text, is_exhibit=True)
+    for digest in (digest_of(text), *(mention.digest for mention in mentions)):
+        subject = _name_decision(campaign_id, _EXHIBIT + text, digest)
+        log.append(session, act, _KEPT, subject, {"campaign": campaign_id, "passage": digest})
+
+
+def was_exhibit_text_kept(session: Session, campaign_id: str, text: str) -> bool:
+    """Return True if staff have ever shared this *text* of an exhibit."""
+    subject = _name_decision(campaign_id, _EXHIBIT + text, digest_of(text))
+    return log.find_entry_position(session, _KEPT, subject) is not None
+
+
 def _was_kept(session: Session, campaign_id: str, scope: str, mention: Mention) -> bool:
     subject = _name_decision(campaign_id, scope, mention.digest)
     return log.find_entry_position(session, _KEPT, subject) is not None
@@ -142,6 +161,8 @@ def hide_if_secret(
     Set *exempts_owner* if members have already seen the text, or for a program, which cannot be asked.
     """
     found = find_secrets(session, campaign_id, text, is_exhibit=is_exhibit)
+    if is_exhibit:
+        found = [one for one in found if not _was_kept(session, campaign_id, _EXHIBIT + text, one)]
     owners = [one.term.owner_ids for one in found if not _was_kept(session, campaign_id, text, one)]
     if owners:
         hide(session, campaign_id, key, frozenset[str]().union(*owners) if exempts_owner else ())

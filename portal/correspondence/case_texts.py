@@ -35,6 +35,7 @@ class CaseText:
     is_public: bool = False
     edit_issue_id: str | None = None
     press_issue_id: str | None = None
+    is_exhibit: bool = False
 
     @property
     def digest(self) -> str:
@@ -80,7 +81,8 @@ def _iter_exhibits(session: Session, campaign_id: str) -> Iterator[CaseText]:
     for exhibit in (*frozen, *map(vars, exhibits)):
         if exhibit["number"] not in offered:
             label = msg("Exhibit %(n)s", n=exhibit["number"])
-            yield from (CaseText(label, *item) for item in map_exhibit_texts(exhibit).items())
+            for key, content in map_exhibit_texts(exhibit).items():
+                yield CaseText(label, key, content, is_exhibit=True)
 
 
 def _iter_public_texts(session: Session, campaign_id: str) -> Iterator[CaseText]:

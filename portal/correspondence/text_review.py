@@ -61,6 +61,8 @@ def set_text_shared(session: Session, act: Actor, *, campaign_id: str, digest: s
     if is_shared:
         sharing.require_kept(session, act, campaign_id, {"": text.content}, text.reader_id, _get_scope(text))
         sharing.unhide(session, campaign_id, text.key)
+        if text.is_exhibit:
+            sharing.keep_exhibit_text(session, act, campaign_id, text.content)
     else:
         sharing.hide(session, campaign_id, text.key)
     if is_shared and text.edit_issue_id:

@@ -13,7 +13,14 @@ from sqlalchemy.orm import Session
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import is_hidden_from
-from portal.campaigns.sharing import hide, hide_if_secret, is_withheld, list_strings, unhide
+from portal.campaigns.sharing import (
+    hide,
+    hide_if_secret,
+    is_withheld,
+    list_strings,
+    unhide,
+    was_exhibit_text_kept,
+)
 from portal.campaigns.signing_rounds import has_issued_letter
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
@@ -247,7 +254,9 @@ def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, publi
             for key, text in omitted.items()
             if hide_if_secret(session, campaign_id, key, text, is_exhibit=True, exempts_owner=True)
         ]
-        if omitted and not hidden and exhibit in frozen and not exhibit.get("addressee_only"):
+        if hidden or any(was_exhibit_text_kept(session, campaign_id, text) for text in omitted.values()):
+            continue
+        if omitted and exhibit in frozen and not exhibit.get("addressee_only"):
             hide(session, campaign_id, next(iter(omitted)))
 
 

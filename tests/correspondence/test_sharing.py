@@ -429,3 +429,37 @@ def test_exhibits_are_hidden_alike_for_unnamed_and_silent_companies(tmp_path, da
             add_exhibits()
         shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
         assert shown[-1].title["en"] == "A film by Company 0, Inc."
+
+
+def test_sealing_does_not_hide_exhibits_that_staff_shared(tmp_path, database):
+    with small_app(tmp_path, database) as app:
+        case = Campaign(app)
+        campaign_id = case.scenario.campaign_id
+        titles = {f"A film by Company {n}, Inc." for n in (1, 2)}
+        for title in sorted(titles):
+            case.add_exhibit(title)
+        case.vote()
+        case.issue()
+
+        def list_shown():
+            shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=campaign_id)
+            return titles & {view.title.get("en") for view in shown}
+
+        def hide_as_when_sealing(session, _act):
+            frozen = [vars(view) for view in evidence.load_exhibits(session, campaign_id)]
+            public = [exhibit["file_name"] for exhibit in frozen]
+            evidence.hide_omitted_exhibits(session, campaign_id, frozen, public)
+
+        assert not list_shown()
+        for item in db.read(text_review.list_texts_to_check, case.staff, campaign_id=campaign_id):
+            act = replace(case.staff, kept_passages=frozenset(one.digest for one in item.problems))
+            db.run(
+                text_review.set_text_shared,
+                act,
+                campaign_id=campaign_id,
+                digest=item.text.digest,
+                is_shared=True,
+            )
+        assert list_shown() == titles
+        db.run(hide_as_when_sealing, case.staff)
+        assert list_shown() == titles
