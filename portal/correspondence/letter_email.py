@@ -38,6 +38,8 @@ from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
+from portal.letters.pdf.page_template import LayoutContext
+from portal.letters.pdf.v5.conventions import format_date, is_american
 from portal.letters.register.addenda import LetterAddenda
 from portal.notifications import headers, outbox
 from portal.notifications.content.composition import MAX_ATTACHMENT_BYTES
@@ -131,7 +133,7 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
         language=language,
         to=campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email")
         or _get_last_addresses(session, issue),
-        subject=subject.render(language),
+        subject=headers.shorten_subject(subject.render(language)),
         note=_build_cover_note(record, addenda, language),
         enclosures=tuple(map(_build_enclosure, (issue, *supplements))),
         earlier=tuple(build_delivery_view(act, row) for row in rows),
@@ -176,6 +178,7 @@ def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, languag
     company, person = (
         get_localized_text(record["addressee"].get(key), language) for key in ("names", "person")
     )
+    letter, day = LayoutContext(record), date.fromisoformat(record["date"])
     paragraphs = [
         build_salutation(company, person),
         msg(
@@ -183,7 +186,7 @@ def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, languag
             "reference number is %(reference)s.",
             subject=multilingual_message(record["subject"]),
             association=multilingual_message(record["association"]["names"]),
-            day=lazy_date(date.fromisoformat(record["date"])),
+            day=format_date(letter, day, language) if is_american(letter) else lazy_date(day),
             reference=record["reference"],
         ),
         *addenda.list_messages(withdrawals=True),

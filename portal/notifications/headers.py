@@ -15,11 +15,20 @@ _ENCODED_WORD_START: Final = "=?"
 """Starts an RFC 2047 encoded word. The standard library decodes these even in a value that it is given."""
 _CONTROLS: Final = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]+")
 _ADDRESS_HEADERS: Final = frozenset({"from", "to", "cc", "reply-to"})
+_MAX_SUBJECT_LENGTH: Final = 255
+_SUBJECT_END_LENGTH: Final = 60
 
 
 def to_single_line(text: str) -> str:
     """Replace each run of line breaks and control characters with a space."""
     return _CONTROLS.sub(" ", text)
+
+
+def shorten_subject(subject: str) -> str:
+    """Cut the middle out of a long subject. Its end may hold a reference number or a deadline."""
+    if len(subject) <= _MAX_SUBJECT_LENGTH:
+        return subject
+    return f"{subject[: _MAX_SUBJECT_LENGTH - _SUBJECT_END_LENGTH - 1]}…{subject[-_SUBJECT_END_LENGTH:]}"
 
 
 def to_ascii_domain(domain: str) -> str:

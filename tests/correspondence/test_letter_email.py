@@ -122,6 +122,24 @@ def test_cover_email_is_in_recipient_language(tmp_path, sqlite_database, make_sc
     assert (draft.issue.editions[0].projection["prevails"], draft.language) == ("ja", "en")
 
 
+def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
+    changes = {
+        "date": "2026-11-21",
+        "languages": ["en"],
+        "prevails": "en",
+        "presentation": {"spelling": "us"},
+        "subject": {"en": "x" * 500},
+    }
+    editions = [replace(one, projection={**one.projection, **changes}) for one in office.letter.editions]
+    issue = replace(office.letter, editions=tuple(editions))
+    monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
+    draft = office.issued.run(letter_email.build_draft, office.staff, house=office.house)
+    assert "dated November 21, 2026." in draft.note
+    assert "x" * 500 in draft.note
+    assert len(draft.subject) == 255
+    assert draft.subject.endswith(f"({issue.reference})")
+
+
 def attachments(message):
     return {part.get_filename(): part.get_content() for part in message.iter_attachments()}
 

@@ -160,6 +160,12 @@ def test_association_name_cannot_inject_email_header_or_sender(compose, name):
     assert [sender.addr_spec for sender in message["From"].addresses] == ["portal@alliance.example"]
 
 
+def test_long_subject_is_shortened_only_in_the_header(compose):
+    message = compose(subject={"en": "x" * 500}, title={"en": "x" * 500})
+    assert len(message["Subject"]) == 255
+    assert "x" * 500 in get_body(message)
+
+
 def test_a_name_that_ends_a_sentence_has_one_full_stop(compose):
     message = compose("signoffs/request", **REQUEST)
     assert "on behalf of Aoba Studio Inc.\n" in get_body(message)

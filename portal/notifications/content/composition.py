@@ -82,7 +82,8 @@ def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
         message["Reply-To"] = contact
     for name, group in addresses.items():
         message[name] = ", ".join(map(_quote_address, group))
-    message["Subject"] = rendered.subject
+    # A cover note's subject must match its delivery record, so it is shortened in the draft instead.
+    message["Subject"] = rendered.subject if is_cover_note else headers.shorten_subject(rendered.subject)
     # Our own ASCII values are set raw, which avoids parsing and refolding them.
     message.set_raw("Date", format_datetime(at))
     # A stable id lets recipients detect a duplicate and lets us match bounces.
