@@ -63,8 +63,8 @@ def test_campaign_runs_in_browser_from_setup_to_verified_letter(
     import_and_submit_works(naoko)
 
     write_letter_and_publish_revision(sakura, tmp_path)
-    open_vote(sakura)
     read_draft(naoko)
+    open_vote(sakura)
     sign_letter(naoko, wishes)
 
     close_vote(sakura)
@@ -127,6 +127,8 @@ def set_up_association(sakura: Person) -> None:
     sakura.fills("Reply-to email address", "secretariat@alliance.example")
     sakura.clicks("Save")
     sakura.sees("Settings saved.")
+    sakura.clicks("Settings")
+    sakura.sees("Current level: Strict")
 
 
 def invite_officer(sakura: Person, makoto: Person) -> None:
