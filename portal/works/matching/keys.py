@@ -236,7 +236,8 @@ def are_certainly_different(one: WorkRow, other: WorkRow) -> bool:
             return Verdict.same not in (judge_match(one, other, f"id:{key}") for key in ours if key in theirs)
     if one.url and other.url:
         first, second = url_match_key(one.url), url_match_key(other.url)
-        if first and second and _get_host(first) == _get_host(second):
+        is_article = WorkKind.article in {one.kind, other.kind}  # Newspapers often use the same headline.
+        if first and second and (is_article or _get_host(first) == _get_host(second)):
             return first != second
     return _have_different_seasons(one, other) or (
         one.kind not in _SCREEN_KINDS and creators_disagree(one.creators, other.creators)

@@ -343,3 +343,9 @@ def test_matching_takes_a_bounded_number_of_calls_for_each_row():
     with count_calls() as calls:
         assert len(find_shared_works(listed)) == 5_000
     assert calls.total < 300 * len(listed)
+
+
+@pytest.mark.parametrize(("kind", "is_different"), [(WorkKind.article, True), (WorkKind.film, False)])
+def test_urls_on_different_sites_separate_only_articles(kind, is_different):
+    one, other = (WorkRow("Letters", kind=kind, url=f"https://{site}.example/1") for site in ("quay", "fen"))
+    assert are_certainly_different(one, other) is is_different
