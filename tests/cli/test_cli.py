@@ -400,9 +400,7 @@ def test_up_serves_requests_stops_on_interrupt_and_keeps_data_across_restarts(tm
             assert page.status == 200
         assert first.output.startswith(f"Data folder: {data}\nDatabase: {data / 'rensho.db'}\n")
         assert f"Choose a demo user at {first.url}/sign-in" in first.output
-        wait_until(
-            lambda: not count_pending_digests(data)
-        )  # The digest of the demo's comments adds an email.
+        wait_until(lambda: not count_pending_announcements(data))
         # The kernel may give Ctrl-C to any thread. On Linux, a thread's ID makes it prefer that one.
         threads = [int(path.name) for path in Path(f"/proc/{first.pid}/task").glob("*")]
         os.kill(min(set(threads) - {first.pid}, default=first.pid), signal.SIGINT)
@@ -429,10 +427,12 @@ def test_up_refuses_to_add_the_demo_to_a_real_installation(tmp_path):
     assert count_rows(tmp_path)["member"] == 0
 
 
-def count_pending_digests(data: Path) -> int:
+def count_pending_announcements(data: Path) -> int:
+    """Count the jobs that have yet to send emails about the demo's comments and its reply."""
     with sqlite3.connect(f"file:{data / 'rensho.db'}?mode=ro", uri=True) as connection:
         return connection.execute(
-            "SELECT count(*) FROM job WHERE kind = ? AND state != 'done'", [DIGEST_JOB]
+            "SELECT count(*) FROM job WHERE kind IN (?, ?) AND state != 'done'",
+            [DIGEST_JOB, "correspondence.announce_replies"],
         ).fetchone()[0]
 
 
