@@ -237,7 +237,7 @@ def update_campaign(
 
 def build_title(subject: Text) -> dict[str, str]:
     """Return a letter's subject as a campaign's title, which exists only in the portal's languages."""
-    texts = {code: text[:200] for code, text in subject.items() if text}
+    texts = {code: text if len(text) <= 200 else f"{text[:199]}…" for code, text in subject.items() if text}
     supported = {code: text for code, text in texts.items() if code in LANGUAGES}
     return supported if supported or not texts else {"en": next(iter(texts.values()))}
 
