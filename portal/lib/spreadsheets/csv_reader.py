@@ -181,7 +181,8 @@ class _RowParser:
             if is_malformed:
                 row = self._reread_first_line()
                 reader = self._start_reader()
-            self._widths.add(len(row))
+            if row:
+                self._widths.add(len(row))
             yield self._line, row
 
     def _start_reader(self) -> Iterator[list[str]]:
