@@ -14,13 +14,10 @@ _VIEWS = {
         CASE WHEN EXISTS (
             SELECT 1 FROM signoff later
             WHERE later.round_id = signoff.round_id AND later.member_id = signoff.member_id
+                AND later.sequence = signoff.sequence + 1
                 AND later.act LIKE '%"voided":{"digest":"' || signoff.digest || '"%'
         ) THEN 'voided' ELSE 'signature' END AS kind,
-        (
-            SELECT max(earlier.at) FROM round sibling JOIN signoff earlier ON earlier.round_id = sibling.id
-            WHERE sibling.letter_id = round.letter_id AND earlier.member_id = signoff.member_id
-                AND (sibling.number, earlier.sequence) <= (round.number, signoff.sequence)
-        ) AS at
+        signoff.at
     FROM signoff JOIN round ON round.id = signoff.round_id JOIN letter ON letter.id = round.letter_id
     WHERE signoff.consents IS NOT NULL
     UNION ALL

@@ -36,13 +36,10 @@ CHOICES: Final = _declare_view(
         CASE WHEN EXISTS (
             SELECT 1 FROM signoff later
             WHERE later.round_id = signoff.round_id AND later.member_id = signoff.member_id
+                AND later.sequence = signoff.sequence + 1
                 AND later.act LIKE '%"voided":{"digest":"' || signoff.digest || '"%'
         ) THEN 'voided' ELSE 'signature' END AS kind,
-        (
-            SELECT max(earlier.at) FROM round sibling JOIN signoff earlier ON earlier.round_id = sibling.id
-            WHERE sibling.letter_id = round.letter_id AND earlier.member_id = signoff.member_id
-                AND (sibling.number, earlier.sequence) <= (round.number, signoff.sequence)
-        ) AS at
+        signoff.at
     FROM signoff JOIN round ON round.id = signoff.round_id JOIN letter ON letter.id = round.letter_id
     WHERE signoff.consents IS NOT NULL
     UNION ALL
@@ -61,8 +58,7 @@ CHOICES: Final = _declare_view(
     kind=sa.Text,
     at=Instant,
 )
-"""Each signature and removed name. Concurrent answers can be stored out of the order of their times, so
-``at`` never decreases within a letter."""
+"""Each signature and removed name. Only a current signature can be voided, so its voiding is the next row."""
 
 SIGNER_REQUESTS: Final = _declare_view(
     "case_signer_request",

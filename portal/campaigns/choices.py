@@ -115,8 +115,12 @@ def _load_histories(session: Session, campaign_id: str, ids: Iterable[str]) -> d
         pending = tuple(merge.member_id for merge in found)
         all_ids += pending
     histories = defaultdict(list)
+    latest: dict[tuple[str, str], datetime] = {}
     for row in _query_choices(session, campaign_id, tuple(all_ids)):
-        histories[row.member_id].append(_Choice(row.at, row.consents, row.kind == "signature"))
+        # Concurrent answers can be stored out of the order of their times. In a letter, the sequence decides.
+        key = row.member_id, row.letter_id
+        latest[key] = max(row.at, latest.get(key, row.at))
+        histories[row.member_id].append(_Choice(latest[key], row.consents, row.kind == "signature"))
     for merge in reversed(merges):
         if last := _combine(histories[merge.member_id]):
             histories[merge.into_id].append(_Choice(max(last.at, merge.at), last.consents))
