@@ -49,6 +49,7 @@ def test_an_unprintable_work_stops_the_vote_unless_it_is_withheld(portal, monkey
             kind=kind,
             year=None,
             identifiers=(),
+            url="",
             creators=(),
             consent=listing,
         )
