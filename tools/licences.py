@@ -30,7 +30,7 @@ LEGACY_NAMES: Final = {
     "GNU Lesser General Public License v2 or later (LGPLv2+)": "LGPL-2.1-or-later",
 }  # fmt: skip
 """Legacy licence names, mapped to SPDX identifiers."""
-OVERRIDES: Final = {"pyasn1-modules": "BSD-2-Clause"}
+OVERRIDES: Final = {"pyasn1-modules": "BSD-2-Clause", "pypdfium2": "Apache-2.0 AND BSD-3-Clause"}
 """Packages whose metadata is vaguer than their licence text. Any other "BSD License" has three clauses."""
 
 
