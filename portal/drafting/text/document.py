@@ -2,8 +2,8 @@
 
 Each language has its own sections, and a block's text has the markup of `portal.drafting.text.inline`. The
 canonical form is exactly the JSON in the record of an issued letter (``languages``, ``prevails``,
-``subject``, ``sections``), so anyone can recompute the approved revision's digest from the record. A field
-that a block's kind does not use is omitted, which keeps the digests of earlier releases.
+``subject``, ``sections``, ``pdf``), so anyone can recompute the approved revision's digest from the record.
+An unused field is omitted, which keeps the digests of earlier releases.
 """
 
 from __future__ import annotations
@@ -150,16 +150,30 @@ class Section:
 
 
 @dataclass(frozen=True)
+class FinishedPdf:
+    """An uploaded PDF after cleaning: its digest in the file store, its size in bytes and its page count."""
+
+    file: str
+    size: int
+    pages: int
+
+
+@dataclass(frozen=True)
 class Document:
-    """A letter's text in all its languages (BCP 47 tags). ``prevails`` is the authoritative language."""
+    """A letter's text in all its languages (BCP 47 tags). ``prevails`` is the authoritative language.
+
+    If ``pdf`` is set, that file is the letter. The document then has one language, and its sections hold the
+    extracted text, one for each page. That text is searched, compared and shown, but never edited or printed.
+    """
 
     languages: tuple[str, ...]
     prevails: str
     subject: Mapping[str, str]
     sections: Mapping[str, tuple[Section, ...]]
+    pdf: FinishedPdf | None = None
 
     def as_json(self) -> dict[str, Any]:
-        """Return the canonical form. The letter's record has the same four fields."""
+        """Return the canonical form. The letter's record has the same fields."""
         return {
             "languages": list(self.languages),
             "prevails": self.prevails,
@@ -168,6 +182,7 @@ class Document:
                 language: [section.as_json() for section in self.sections[language]]
                 for language in self.languages
             },
+            **({"pdf": asdict(self.pdf)} if self.pdf else {}),
         }
 
     @property
@@ -207,6 +222,7 @@ def document_from_json(value: Mapping[str, Any]) -> Document:
                 language: tuple(section_from_json(section) for section in value["sections"][language])
                 for language in value["languages"]
             },
+            pdf=FinishedPdf(**value["pdf"]) if "pdf" in value else None,
         )
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise ValidationError([FieldError("document", msg("The letter’s format is invalid."))]) from error
