@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
@@ -9,6 +10,7 @@ from typing import Final
 
 from portal.core.i18n.messages import msg
 from portal.lib.tables.choices import ImportChoices, Question
+from portal.lib.tables.reader import MappedTable
 from portal.lib.tables.report import ImportReport
 from portal.works.fields.cell_parsers import parse_work_kind
 from portal.works.fields.cell_text import CellError
@@ -17,6 +19,7 @@ from portal.works.fields.work import KIND_LABELS, WorkKind, WorkRow
 from portal.works.formats.column_rules import ResolvedColumns
 
 _KEY: Final = "default-kind"
+_ARTICLE_HEADING: Final = re.compile("headline|article|見出し|記事", re.IGNORECASE)
 _OPTIONS: Final = {kind.value: label for kind, label in KIND_LABELS.items() if kind is not WorkKind.other}
 
 
@@ -32,11 +35,12 @@ def offer_default_kind(
     return replace(report, questions=(*report.questions, question))
 
 
-def apply_default_kind(resolved: ResolvedColumns, choices: ImportChoices, row_count: int) -> None:
-    """Give the chosen type, if any, to the rows that have none."""
-    if (answer := choices.answers.get(_KEY, "")) not in _OPTIONS:
+def apply_default_kind(resolved: ResolvedColumns, table: MappedTable, choices: ImportChoices) -> None:
+    """Give the rows without a type the chosen one, or else the one that the titles' heading states."""
+    stated = WorkKind.article.value if _ARTICLE_HEADING.search(table.heading(WorkField.title_main)) else ""
+    if (answer := choices.answers.get(_KEY) or stated) not in _OPTIONS:
         return
-    cells = resolved.cells.get(WorkField.kind, [""] * row_count)
+    cells = resolved.cells.get(WorkField.kind, [""] * len(table.lines))
     unstated = set(filter(_is_unstated, set(cells)))
     resolved.cells[WorkField.kind] = [answer if text in unstated else text for text in cells]
 

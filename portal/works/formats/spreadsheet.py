@@ -231,7 +231,7 @@ def read_works_file(
     if mapping.has_title:
         told(0, total)
         resolved = resolve_columns(table, choices)
-        apply_default_kind(resolved, choices, total)
+        apply_default_kind(resolved, table, choices)
         restrict_listings(resolved, find_restrictions(source.grid, table))
     validator = RowValidator(table, resolved, _find_long_lines(source.grid, mapping.row))
     for start in range(0, total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():

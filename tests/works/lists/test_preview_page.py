@@ -73,7 +73,7 @@ def test_imported_creators_can_be_edited(member):
 
 @pytest.mark.parametrize(
     ("data", "last"),
-    [(b"Headline\nFees\nQuay\n", "article"), (b"Headline,Type\nFees,\nQuay,Photo\n", "photograph")],
+    [(b"Title\nFees\nQuay\n", "article"), (b"Title,Type\nFees,\nQuay,Photo\n", "photograph")],
 )
 def test_one_type_can_be_set_for_all_works_without_one(member, data, last):
     member.upload(data)
