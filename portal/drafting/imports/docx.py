@@ -167,7 +167,6 @@ def _add_image(body: WordBody, image: DocxImage, description: str, language: str
         return
     if not description:
         description = msg("Image %(n)s", n=body.image_count).render(language)
-        body.record_loss(Loss.image_description, description)
     body_image, data = prepared
     body.images[body_image.file] = data
     body.entries.append(Block("", BlockKind.image, description, image=body_image))

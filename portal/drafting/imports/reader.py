@@ -163,9 +163,6 @@ def build_letter(
         letter_parts = find_letter_parts(body.entries, parts)
         for line in letter_parts.preamble:
             body.record_loss(Loss.preamble, line)
-        # A logo or a signature that is removed needs no description.
-        removed_images = {(Loss.image_description, line) for line in letter_parts.preamble}
-        body.losses = [loss for loss in body.losses if loss not in removed_images]
         entries = number_demands(_read_deadline_marks(fit_to_model(letter_parts.entries, body)))
         report_changed_notes(body, entries)
         text = ParsedText(letter_parts.subject, build_sections(entries))

@@ -4,10 +4,9 @@ import pytest
 
 from portal.core.errors import ValidationError
 from portal.drafting.imports.block_edits import BlockEdit, EditedParts
-from portal.drafting.imports.losses import Body, Loss
+from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.parts import Part
-from portal.drafting.imports.reader import build_letter, import_text
-from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.imports.reader import import_text
 from tests.drafting.letters import to_source
 
 BODY = "We ask you to defer the new grain tariff until the harvest is in."
@@ -117,9 +116,3 @@ def test_impossible_edit_is_rejected(index, offset):
 
 def test_doubt_alone_opens_the_parts_page():
     assert read("関税に関する声明", BODY_JA, "架空麦友会").needs_review
-
-
-def test_removed_logo_needs_no_description():
-    text = [Block("", BlockKind.paragraph, line) for line in ("Dear Sirs,", BODY)]
-    body = Body([Block("", BlockKind.image, "Image 1"), *text], [(Loss.image_description, "Image 1")])
-    assert [notice.loss for notice in build_letter(body).notices] == [Loss.preamble]

@@ -183,7 +183,7 @@ def test_images_are_placed_beside_their_paragraph_or_table():
     )
     texts, losses, (image,) = read_body(body)
     assert texts == [r"North \*1\*", "See the map.", "Image 2", "A", "B", "South"]
-    assert losses == [("image_description", "Image 2"), ("tracked_changes", "")]
+    assert losses == [("tracked_changes", "")]
     assert image.size == (40, 10)
 
 
