@@ -56,10 +56,10 @@ def update(model, *where, **values):
 def test_code_has_ten_digits_and_works_once_for_ten_minutes_for_its_browser_and_address(vote):
     send_request(vote)
     send_request(vote, "other@company.example", member=1)
-    own, strangers = ask(EMAIL.upper()), ask()
+    own, other = ask(EMAIL.upper()), ask()
     assert len(own["code"]) == 10
     for act, change in (
-        (visitor(), {"browser_token": strangers["browser_token"]}),
+        (visitor(), {"browser_token": other["browser_token"]}),
         (visitor(), {"email": "other@company.example"}),
         (visitor(minutes=10), {}),
     ):
