@@ -16,6 +16,7 @@ COMPONENT_TEMPLATES = (
     "styleguide.html",
     "base.html",
     "drafting/macros.html",
+    "drafting/pdf_pages.html",
     "signoffs/parts.html",
     "signoffs/signing.html",
 )
