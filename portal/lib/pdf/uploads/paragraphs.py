@@ -1,0 +1,65 @@
+"""Extract a page's text as paragraphs, so that a search finds a name that spans two lines."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+import pypdfium2 as pdfium
+
+_LINE: Final = re.compile(r"\S(?:[^\r\n\x02]*\S)?")
+"""PDFium writes U+0002, and no line break, for a hyphen at the end of a line."""
+_SENTENCE_END: Final = re.compile(r"(?<!\bCo)[.!?:。！？：][\"'”’)）」』]*\d{0,3}$")
+_JAPANESE: Final = "[\u3001-\u30ff\u3400-\u9fff\uf900-\ufaff\uff01-\uff9f\U00020000-\U0003ffff]"
+_PRESENTATION_FORMS: Final = re.compile("[\u2e80-\u2fdf\ufb00-\ufdff\ufe10-\ufe19\ufe30-\ufe48\ufe70-\ufefc]")
+_RADICALS: Final = str.maketrans("⺟⺠⻁⻄⻑⻘⻝⻣⻤⻨⻩⻫⻭⻯⻲", "母民虎西長青食骨鬼麦黄斉歯竜亀")
+"""Radicals that share a glyph with a kanji. NFKC maps few of this block."""
+
+
+class _Line(NamedTuple):
+    """A line's size, and its offset from the parallel edge of the page, in points."""
+
+    text: str
+    length: float
+    height: float
+    offset: float
+
+
+def extract_paragraphs(page: pdfium.PdfPage) -> list[str]:
+    """Return all the text of *page*, even if it is covered, cropped or invisible.
+
+    A paragraph ends at two of three signs: a short line, the end of a sentence, and extra space.
+    """
+    text_page = page.get_textpage()
+    codes = (pdfium.raw.FPDFText_GetUnicode(text_page.raw, index) for index in range(text_page.count_chars()))
+    text = "".join(chr(min(code, 0x10FFFF)) for code in codes)
+    lines = [_measure_line(text_page, match) for match in _LINE.finditer(text)]
+    longest = max((line.length for line in lines), default=0)
+    pitches = [abs(line.offset - following.offset) for line, following in pairwise(lines)] + [0]
+    usual_pitch = sorted(pitches)[len(pitches) // 2]
+    paragraphs: list[list[str]] = [[]]
+    for line, pitch in zip(lines, pitches, strict=False):
+        paragraphs[-1].append(line.text)
+        has_gap = pitch > min(1.25 * max(usual_pitch, line.height), 2.5 * line.height)
+        if (line.length < 0.8 * longest) + bool(_SENTENCE_END.search(line.text)) + has_gap >= 2:
+            paragraphs.append([])
+    return list(filter(None, map(_join_lines, paragraphs)))
+
+
+def _measure_line(text_page: pdfium.PdfTextPage, match: re.Match[str]) -> _Line:
+    left, bottom, right, top = text_page.get_charbox(match.start(), loose=True)
+    last_left, last_bottom, _, _ = text_page.get_charbox(match.end() - 1, loose=True)
+    if abs(last_bottom - bottom) > abs(last_left - left):  # Vertical writing, or a rotated page.
+        return _Line(match[0], abs(last_bottom - bottom), right - left, left)
+    return _Line(match[0], abs(last_left - left), top - bottom, bottom)
+
+
+def _join_lines(lines: list[str]) -> str:
+    text = " ".join(lines).encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+    text = re.sub("[\x02\xad] (?=[a-zß-ÿ])", "", text).replace("\x02 ", "-")
+    text = _PRESENTATION_FORMS.sub(lambda match: unicodedata.normalize("NFKC", match[0]), text)
+    text = "".join(char for char in text.translate(_RADICALS) if char.isprintable() or char.isspace())
+    text = re.sub(f"(?<={_JAPANESE}) (?={_JAPANESE})", "", " ".join(text.split()))
+    return unicodedata.normalize("NFC", text)

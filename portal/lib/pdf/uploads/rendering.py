@@ -1,0 +1,61 @@
+"""Render and compare pages with PDFium."""
+
+from __future__ import annotations
+
+import io
+from contextlib import closing
+from typing import Any, Final
+
+import pypdfium2 as pdfium
+from PIL import ImageChops, ImageFilter
+
+_MAX_IMAGE_BYTES: Final = 290_000
+_COMPARISON_WIDTH: Final = 800
+_TOLERANCE: Final = 8
+"""How much rounding may change the mean of 3 × 3 pixels, out of 255."""
+
+
+def open_document(data: bytes) -> pdfium.PdfDocument:
+    document = pdfium.PdfDocument(data)
+    document.init_forms()
+    return document
+
+
+def draw_fields(document: pdfium.PdfDocument) -> bytes:
+    """Return the file with the field appearances that it leaves to the viewer. qpdf draws only Latin ones."""
+    for page in document:
+        page.close()  # Loading the page has generated them.
+    output = io.BytesIO()
+    document.save(output, flags=pdfium.raw.FPDF_REMOVE_SECURITY)
+    return output.getvalue()
+
+
+def render_webp(page: pdfium.PdfPage, width: int) -> bytes:
+    """Render and close *page*. A noisy scan loses quality, and then resolution, until it is small enough."""
+    with closing(page):
+        image = _render(page, width)
+    while True:
+        for quality in (75, 45, 20):
+            output = io.BytesIO()
+            image.save(output, "WEBP", quality=quality, method=2)
+            if output.tell() <= _MAX_IMAGE_BYTES:
+                return output.getvalue()
+        image.thumbnail((image.width * 0.8, image.height * 0.8))
+
+
+def looks_different(before: pdfium.PdfPage, after: pdfium.PdfPage) -> bool:
+    # A large page gets a pixel per point, within reason, so that its small words still count.
+    width = min(max(before.get_width(), _COMPARISON_WIDTH), 3 * _COMPARISON_WIDTH)
+    old, new = _render(before, width), _render(after, width)
+    if old == new:
+        return False
+    blur = ImageFilter.BoxBlur(1)
+    difference = ImageChops.difference(old.filter(blur), new.filter(blur))
+    return bool(old.size != new.size or difference.point(lambda level: level > _TOLERANCE).getbbox())
+
+
+def _render(page: pdfium.PdfPage, width: float) -> Any:
+    """Return a Pillow image that fits *width* by twice *width* pixels."""
+    scale = (width - 0.01) / max(page.get_width(), page.get_height() / 2)  # The size is rounded up.
+    # Fields are still drawn as annotations, but without a viewer's decorations.
+    return page.render(scale=scale, may_draw_forms=False).to_pil()

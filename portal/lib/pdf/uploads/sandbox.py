@@ -1,0 +1,68 @@
+"""The subprocess of `service`. It reads a PDF from standard input and writes JSON to standard output."""
+
+from __future__ import annotations
+
+import io
+import json
+import sys
+from base64 import b64encode
+from contextlib import closing
+from typing import Any
+
+import pypdfium2 as pdfium
+
+from portal.lib.pdf.uploads import rendering
+from portal.lib.pdf.uploads.fonts import BundledFonts
+from portal.lib.pdf.uploads.paragraphs import extract_paragraphs
+from portal.lib.sandbox import set_resource_limits
+
+
+def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
+    import pikepdf
+
+    from portal.lib.pdf.uploads import cleaning
+
+    original = rendering.open_document(data)
+    if len(original) > max_pages:
+        return {"error": "pages"}
+    with pikepdf.open(io.BytesIO(rendering.draw_fields(original) if original.formenv else data)) as pdf:
+        if "/Collection" in pdf.Root:
+            return {"error": "portfolio"}
+        if pdf.Root.get("/NeedsRendering"):
+            return {"error": "xfa"}
+        had_signature = cleaning.has_signature(pdf)
+        changed = cleaning.find_undrawn_comments(pdf)
+        cleaned = cleaning.clean_document(pdf)
+    texts = []
+    for number, (before, after) in enumerate(zip(original, rendering.open_document(cleaned), strict=True), 1):
+        with closing(before), closing(after):
+            if rendering.looks_different(before, after):
+                changed.add(number)
+            texts.append(extract_paragraphs(after))
+        if sum(len(paragraph) for page in texts for paragraph in page) > max_characters:
+            return {"error": "text"}
+    return {"data": cleaned, "texts": texts, "changed_pages": sorted(changed), "had_signature": had_signature}
+
+
+def _render(data: bytes, numbers: list[int], width: int) -> dict[str, Any]:
+    document = rendering.open_document(data)
+    pages = (document[number - 1] for number in numbers if 1 <= number <= len(document))
+    return {"pages": len(document), "images": [rendering.render_webp(page, width) for page in pages]}
+
+
+def _main() -> None:
+    operation, options, seconds, megabytes = json.loads(sys.argv[1])
+    set_resource_limits(seconds, megabytes)
+    BundledFonts().setup()
+    try:
+        response = (_clean if operation == "clean" else _render)(sys.stdin.buffer.read(), **options)
+    except pdfium.PdfiumError as error:
+        is_locked = error.err_code in {pdfium.raw.FPDF_ERR_PASSWORD, pdfium.raw.FPDF_ERR_SECURITY}
+        response = {"error": "password" if is_locked else "damaged"}
+    except MemoryError:
+        response = {"error": "complex"}
+    json.dump(response, sys.stdout, default=lambda data: b64encode(data).decode())
+
+
+if __name__ == "__main__":
+    _main()

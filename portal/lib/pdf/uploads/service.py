@@ -1,0 +1,95 @@
+"""Clean and render untrusted PDFs in a sandboxed subprocess. Each function raises `UnusablePdfError`."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from base64 import b64decode
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any, Final
+
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.sandbox import run_sandbox
+
+MAX_PDF_BYTES: Final = 20 << 20
+MAX_PDF_PAGES: Final = 100
+_MAX_CHARACTERS: Final = 1_000_000
+_CPU_SECONDS: Final = 45
+_MEGABYTES: Final = 512
+_TIMEOUT: Final = 90.0
+_ERROR_MESSAGES: Final = {
+    "size": msg("The PDF is larger than %(most)s MB. Save a smaller copy.", most=MAX_PDF_BYTES >> 20),
+    "pages": msg("The PDF has more than %(most)s pages. Upload a shorter file.", most=MAX_PDF_PAGES),
+    "text": msg("The PDF contains too much text. Upload a shorter file."),
+    "password": msg("The PDF is password-protected. Remove the password and try again."),
+    "portfolio": msg("This file is a PDF portfolio. Upload the letter as a single PDF."),
+    "xfa": msg("This PDF is a dynamic form that few viewers can show. Print it to a new PDF and try again."),
+    "damaged": msg("The file is damaged or is not a PDF. Save it as a new PDF and try again."),
+    "complex": msg("The PDF is too complex to process. Save a smaller or simpler copy and try again."),
+}
+
+
+class UnusablePdfError(PortalError):
+    """The file is unreadable or exceeds a limit."""
+
+    status = 422
+    code = "unreadable-file"
+
+    @property
+    def message(self) -> LazyMessage:
+        return self.sentence
+
+
+@dataclass(frozen=True)
+class CleanedPdf:
+    """A cleaned file. ``texts`` has each page's paragraphs, including words that are covered or cropped.
+
+    ``changed_pages`` look different from the upload, and count from 1.
+    """
+
+    data: bytes
+    texts: tuple[tuple[str, ...], ...]
+    changed_pages: tuple[int, ...] = ()
+    had_signature: bool = False
+
+
+def clean_pdf(data: bytes) -> CleanedPdf:
+    """Reduce a PDF to its pages, tags, bookmarks and ordinary links, and check that it can be sealed."""
+    if len(data) > MAX_PDF_BYTES:
+        raise UnusablePdfError(_ERROR_MESSAGES["size"])
+    response = _call_sandbox("clean", data, max_pages=MAX_PDF_PAGES, max_characters=_MAX_CHARACTERS)
+    cleaned = b64decode(response["data"])
+    if len(cleaned) > 2 * MAX_PDF_BYTES:  # Unpacking object streams makes a file grow.
+        raise UnusablePdfError(_ERROR_MESSAGES["complex"])
+    texts = tuple(map(tuple, response["texts"]))
+    return CleanedPdf(cleaned, texts, tuple(response["changed_pages"]), response["had_signature"])
+
+
+def render_pages(data: bytes, numbers: Iterable[int], width: int = 1240) -> list[bytes]:
+    """Return a WebP image of each page in *numbers* that exists, counting from 1.
+
+    An image has less than 300 KB. It is *width* pixels wide, unless the page is very tall or very noisy.
+    """
+    response = _call_sandbox("render", data, numbers=list(numbers), width=width)
+    return [b64decode(image) for image in response["images"]]
+
+
+def count_pages(data: bytes) -> int:
+    return int(_call_sandbox("render", data, numbers=[], width=0)["pages"])
+
+
+def _call_sandbox(operation: str, data: bytes, **options: Any) -> Any:
+    request = json.dumps([operation, options, _CPU_SECONDS, _MEGABYTES])
+    command = [sys.executable, "-m", "portal.lib.pdf.uploads.sandbox", request]
+    try:
+        response = json.loads(run_sandbox(command, data, _TIMEOUT))
+    except subprocess.SubprocessError as error:
+        # Status 1 is an uncaught exception in a parser. Anything else is the effect of a limit.
+        is_damaged = isinstance(error, subprocess.CalledProcessError) and error.returncode == 1
+        raise UnusablePdfError(_ERROR_MESSAGES["damaged" if is_damaged else "complex"]) from error
+    if "error" in response:
+        raise UnusablePdfError(_ERROR_MESSAGES[response["error"]])
+    return response

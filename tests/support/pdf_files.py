@@ -1,0 +1,46 @@
+"""Small PDFs like those that staff upload."""
+
+import io
+
+import pikepdf
+from pikepdf import Dictionary, Name
+
+
+def make_pdf(*page_texts: str) -> bytes:
+    """Return an A4 page for each text, in English or Japanese. An empty line separates paragraphs."""
+    return save_pdf(build_pdf(*page_texts))
+
+
+def build_pdf(*page_texts: str) -> pikepdf.Pdf:
+    """Return the document of `make_pdf`. Its fonts, /Latin and /Japanese, are not embedded."""
+    pdf = pikepdf.new()
+    for text in page_texts:
+        page = pdf.add_blank_page(page_size=(595, 842))
+        page.Resources = Dictionary(Font=pikepdf.Object.parse(_FONTS))
+        lines = "".join(map(_show_line, text.splitlines()))
+        page.obj[Name.Contents] = pdf.make_stream(f"BT 72 770 Td 18 TL {lines} ET".encode())
+    return pdf
+
+
+def save_pdf(pdf: pikepdf.Pdf, **options) -> bytes:
+    output = io.BytesIO()
+    pdf.save(output, static_id=True, fix_metadata_version=False, **options)
+    return output.getvalue()
+
+
+def _show_line(line: str) -> str:
+    try:
+        return f"/Latin 11 Tf <{line.encode('cp1252').hex()}> Tj T* "
+    except UnicodeEncodeError:
+        return f"/Japanese 11 Tf <{line.encode('utf-16-be').hex()}> Tj T* "
+
+
+_FONTS = b"""<<
+/Latin << /Type /Font /Subtype /Type1 /BaseFont /Helvetica /Encoding /WinAnsiEncoding >>
+/Japanese << /Type /Font /Subtype /Type0 /BaseFont /MS-Mincho /Encoding /UniJIS-UCS2-H /DescendantFonts [<<
+    /Type /Font /Subtype /CIDFontType2 /BaseFont /MS-Mincho
+    /CIDSystemInfo << /Registry (Adobe) /Ordering (Japan1) /Supplement 2 >>
+    /FontDescriptor << /Type /FontDescriptor /FontName /MS-Mincho /Flags 6 /FontBBox [0 -141 1000 859]
+        /ItalicAngle 0 /Ascent 859 /Descent -141 /CapHeight 700 /StemV 80 >>
+>>] >>
+>>"""
