@@ -9,10 +9,10 @@ from __future__ import annotations
 import gc
 import importlib
 import json
-import resource
 import sys
 
 from portal.core.gc_pause import collect_rarely, pause_gc
+from portal.lib.sandbox import set_resource_limits
 
 _PRELOADED_MODULES = (
     "portal.letters.verification.verifier",
@@ -21,20 +21,6 @@ _PRELOADED_MODULES = (
     "pyhanko.sign.validation",
 )
 _PRELOADED_FONTS = ("NotoSerifJP-Regular", "NotoSerifJP-Bold", "NotoSansJP-Regular")
-
-
-def _set_resource_limits(seconds: int, megabytes: int) -> None:
-    """Set the resource limits before the file is read, skipping any that the system does not support."""
-    for kind, limit in (
-        (resource.RLIMIT_CPU, seconds),
-        (resource.RLIMIT_AS, megabytes * 1024 * 1024),
-        (resource.RLIMIT_FSIZE, 0),
-        (resource.RLIMIT_CORE, 0),
-    ):
-        try:
-            resource.setrlimit(kind, (limit, limit))
-        except (ValueError, OSError):  # macOS rejects RLIMIT_AS.
-            continue
 
 
 def _preload() -> None:
@@ -55,7 +41,7 @@ def main() -> None:
         _preload()
     request = json.load(sys.stdin)
     # The response goes through a pipe, which RLIMIT_FSIZE does not limit.
-    _set_resource_limits(request["seconds"], request["megabytes"])
+    set_resource_limits(request["seconds"], request["megabytes"])
     with pause_gc():
         from portal.letters.verification.verifier import handle_sandbox_request
 

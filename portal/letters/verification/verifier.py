@@ -22,7 +22,6 @@ from __future__ import annotations
 
 import hashlib
 import json
-import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -52,6 +51,7 @@ from portal.letters.verification.verdict import (
     get_step_title,
     serialize_verdict,
 )
+from portal.lib.sandbox import build_child_environment, run_sandbox
 
 __all__ = [
     "MAX_BYTES",
@@ -186,7 +186,7 @@ def start_sandbox() -> Iterator[subprocess.Popen[bytes]]:
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,
         cwd=PACKAGE_DIR.parent,
-        env=_build_child_environment(),
+        env=build_child_environment(),
     ) as process:
         try:
             yield process
@@ -197,15 +197,7 @@ def start_sandbox() -> Iterator[subprocess.Popen[bytes]]:
 def _run_sandbox(request: bytes, timeout: float, sandbox: subprocess.Popen[bytes] | None) -> bytes:
     """Return the subprocess's response. Raise `subprocess.SubprocessError` if it fails or takes too long."""
     if sandbox is None:
-        return subprocess.run(  # noqa: S603 - a constant command
-            _SANDBOX_COMMAND,
-            input=request,
-            capture_output=True,
-            cwd=PACKAGE_DIR.parent,
-            env=_build_child_environment(),
-            timeout=timeout,
-            check=True,
-        ).stdout
+        return run_sandbox(_SANDBOX_COMMAND, request, timeout)
     response, _ = sandbox.communicate(request, timeout)
     if sandbox.returncode:
         raise subprocess.CalledProcessError(sandbox.returncode, sandbox.args)
@@ -217,17 +209,6 @@ def _build_unfinished_verdict(digest: str, size: int) -> Verdict:
     reason = msg("Verification did not finish.")
     steps = tuple(VerificationStep(name, StepOutcome.not_possible, reason) for name in StepName)
     return Verdict(VerificationStatus.not_checked, steps, {"sha256": digest, "size": size})
-
-
-def _build_child_environment() -> dict[str, str]:
-    """Return the subprocess environment, without the portal's settings (they include secrets) or CAs.
-
-    The subprocess trusts only the certificate it is given, and loading the system CAs would slow its startup.
-    """
-    environment = {
-        name: value for name, value in os.environ.items() if not name.startswith(("RENSHO_", "DATABASE_"))
-    }
-    return environment | {"SSL_CERT_FILE": os.devnull}
 
 
 def _hash_file(path: Path) -> str:

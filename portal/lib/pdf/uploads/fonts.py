@@ -19,7 +19,7 @@ _FONTS: Final = {
 
 
 class BundledFonts(pdfium.PdfSysfontBase):  # type: ignore[misc]  # pypdfium2 is untyped
-    """The callbacks of ``fpdf_sysfontinfo.h``. A bundled font's handle is its charset, which no pointer is."""
+    """The callbacks of ``fpdf_sysfontinfo.h``. A bundled font's handle is its charset, not a pointer."""
 
     def MapFont(self, info: Any, weight: int, italic: int, charset: int, *rest: Any) -> Any:  # noqa: N802 - PDFium's name
         return charset if charset in _FONTS else super().MapFont(info, weight, italic, charset, *rest)
