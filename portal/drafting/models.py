@@ -91,6 +91,11 @@ class Letter(Base):
     tracked_requests: Mapped[Any | None] = mapped_column(
         Json, comment="by list item, whether staff track it as a demand, and its deadline"
     )
+    pdf_file: Mapped[str | None] = mapped_column(
+        Digest,
+        comment="the uploaded PDF that is the working copy; null: a typed letter",
+        info=PERMANENT_FILES,
+    )
 
     __table_args__ = (sa.UniqueConstraint("campaign_id", "number"),)
 
@@ -106,6 +111,18 @@ class UploadedImage(Base):
     drawn: Mapped[str] = mapped_column(Digest, comment="digest of the data that a PDF embeds")
     width: Mapped[int] = mapped_column(comment="in pixels")
     height: Mapped[int] = mapped_column(comment="in pixels")
+
+
+class UploadedPdf(Base):
+    """A cleaned PDF that any letter may use. It is retained even if no letter uses it."""
+
+    __tablename__ = "uploaded_pdf"
+
+    file: Mapped[str] = mapped_column(
+        Digest, primary_key=True, comment="digest of the cleaned file", info=PERMANENT_FILES
+    )
+    size: Mapped[int] = mapped_column(comment="in bytes")
+    texts: Mapped[Any] = mapped_column(Json, comment="the extracted paragraphs of each page")
 
 
 class BriefPart(Base):

@@ -23,6 +23,7 @@ from portal.core.permissions import Permission
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.composer import Composition, compose_draft
 from portal.drafting.composition.library import load_current_clauses
+from portal.drafting.finished_pdf import require_stored_pdf, require_typed_text
 from portal.drafting.models import Letter, Revision, RevisionKind, WorkingText
 from portal.drafting.text import plain_text, redline
 from portal.drafting.text.document import Document, document_from_json
@@ -73,6 +74,7 @@ class LetterView:
 
     The ``brief`` of a letter that was not made from the template has only a ``title`` and import ``notices``.
     ``origins`` maps each ``section/block`` of the first draft to its clause id, or to "" for custom text.
+    ``pdf_file`` is set if the working copy is a finished PDF. The working text then holds only the subject.
     """
 
     id: str
@@ -87,6 +89,7 @@ class LetterView:
     revisions: tuple[RevisionSummary, ...]
     supplements: SupplementedLetter | None = None
     import_report: Mapping[str, Any] | None = None
+    pdf_file: str | None = None
 
     @property
     def latest(self) -> RevisionSummary | None:
@@ -154,6 +157,7 @@ def add_letter(
         prevails=document.prevails,
         brief=brief.as_json() if isinstance(brief, briefs.Brief) else dict(brief),
         origins=dict(origins),
+        pdf_file=document.pdf.file if document.pdf else None,
         supplements=asdict(supplements) if supplements else None,
         created_at=act.at,
         created_by=act.person_id,
@@ -290,6 +294,9 @@ def add_revision(
 ) -> RevisionView:
     """Add the next revision. Internal to drafting: the caller locks the letter and checks access and text."""
     require_editable_text(view)
+    require_stored_pdf(session, document)
+    if kind is RevisionKind.editorial and view.latest:
+        require_typed_text(document, load_revision(session, view.latest.id).document)
     follow_subject(session, act, view, document.subject)
     row = Revision(
         id=new_id(),
@@ -408,6 +415,7 @@ def _to_letter_view(session: Session, row: Letter) -> LetterView:
         prevails=row.prevails,
         brief=row.brief,
         import_report=row.import_report,
+        pdf_file=row.pdf_file,
         origins=row.origins,
         created_at=row.created_at,
         abandoned_at=row.abandoned_at,

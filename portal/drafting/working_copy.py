@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -21,6 +21,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import emails
 from portal.drafting.antitrust import holds
+from portal.drafting.finished_pdf import NOT_EDITABLE, attach_pdf
 from portal.drafting.images import require_stored_images
 from portal.drafting.models import EditorPresence, Letter, Revision, RevisionKind, WorkingText
 from portal.drafting.service import (
@@ -106,7 +107,10 @@ def save_texts(
                     )
                 ]
             )
-        require_stored_images(session, {language: plain_text.SourceParser(submitted).text.sections})
+        sections = plain_text.SourceParser(submitted).text.sections
+        if view.pdf_file and sections:
+            raise ValidationError([FieldError(language, NOT_EDITABLE)])
+        require_stored_images(session, {language: sections})
         stored = session.get_one(WorkingText, (letter_id, language))
         stored.text, stored.version = submitted, current.version + 1
         stored.saved_at, stored.saved_by, stored.saved_by_name = act.at, act.person_id, act.person_name
@@ -116,6 +120,31 @@ def save_texts(
         with suppress(ValidationError):
             follow_subject(session, act, view, _build_document(session, view, saved).subject)
     return saved
+
+
+def replace_working_copy(
+    session: Session, act: Actor, *, letter_id: str, document: Document, versions: Mapping[str, int]
+) -> None:
+    """Replace the working copy, with its languages and its PDF if any.
+
+    Raises `StaleDataError` unless *versions* are those of the working copy.
+    """
+    require_permission(act, Permission.text_edit)
+    lock_letter_campaign(session, letter_id)
+    view = lock_letter(session, letter_id)
+    require_not_abandoned(view)
+    require_editable_text(view)
+    _load_reviewed_copy(session, view, versions)
+    write_working_copy(session, act, letter_id, document)
+    if view.latest is None:
+        follow_subject(session, act, view, document.subject)
+
+
+def write_working_copy(session: Session, act: Actor, letter_id: str, document: Document) -> None:
+    """Overwrite the working copy. Internal to drafting: the caller locks the letter and checks access."""
+    texts = {code: plain_text.document_to_source(document, code) for code in document.languages}
+    session.get_one(Letter, letter_id).pdf_file = document.pdf.file if document.pdf else None
+    _write_texts(session, act, letter_id, texts, languages=document.languages, prevails=document.prevails)
 
 
 def parse_working_copy(session: Session, act: Actor, *, letter_id: str) -> Document:
@@ -131,6 +160,8 @@ def is_unedited(session: Session, revision: RevisionView) -> bool:
     This is much faster than `parse_working_copy`, but False does not prove that the text differs.
     """
     view, document = load_letter(session, revision.letter_id), revision.document
+    if view.pdf_file != (document.pdf.file if document.pdf else None):
+        return False
     return (view.languages, view.prevails) == (document.languages, document.prevails) and all(
         copy.text == plain_text.document_to_source(document, language)
         for language, copy in _load_working_copy(session, view).items()
@@ -239,35 +270,20 @@ def set_languages(
     if len(sources) > MAX_LANGUAGES:
         message = msg("A letter can have up to %(most)s languages.", most=MAX_LANGUAGES)
         raise ValidationError([FieldError("languages", message)])
+    if view.pdf_file and len(sources) > 1:
+        raise ValidationError([FieldError("languages", NOT_EDITABLE)])
     if prevails not in sources:
         raise ValidationError(
             [FieldError("prevails", msg("The prevailing language must be one of the letter’s languages."))]
         )
-    version = max(versions.values()) + 1  # An open editor must not overwrite a text that moved.
-    for language in copy.keys() - sources.keys():
-        session.delete(session.get_one(WorkingText, (letter_id, language)))
-    for language, source in sources.items():
-        if language != source:
-            session.merge(
-                WorkingText(
-                    letter_id=letter_id,
-                    language=language,
-                    text=copy[source].text,
-                    version=version,
-                    saved_at=act.at,
-                    saved_by=act.person_id,
-                    saved_by_name=act.person_name,
-                )
-            )
-    row = db.lock_row(session, Letter, letter_id)
-    row.languages, row.prevails = list(sources), prevails
-    session.flush()
+    moved = {language: copy[source].text for language, source in sources.items() if language != source}
+    _write_texts(session, act, letter_id, moved, languages=list(sources), prevails=prevails)
     log.append(
         session,
         act,
         "drafting:letter:languages",
         letter_id,
-        {"languages": row.languages, "prevails": prevails},
+        {"languages": list(sources), "prevails": prevails},
     )
 
 
@@ -332,6 +348,38 @@ def _load_working_copy(session: Session, view: LetterView) -> dict[str, WorkingC
     }
 
 
+def _write_texts(
+    session: Session,
+    act: Actor,
+    letter_id: str,
+    texts: Mapping[str, str],
+    *,
+    languages: Sequence[str],
+    prevails: str,
+) -> None:
+    """Set the letter's *languages*, delete the text of any other, and store *texts*."""
+    rows = session.scalars(sa.select(WorkingText).where(WorkingText.letter_id == letter_id)).all()
+    version = max(row.version for row in rows) + 1  # An open editor must not overwrite a text that moved.
+    for row in rows:
+        if row.language not in languages:
+            session.delete(row)
+    for language, text in texts.items():
+        session.merge(
+            WorkingText(
+                letter_id=letter_id,
+                language=language,
+                text=text,
+                version=version,
+                saved_at=act.at,
+                saved_by=act.person_id,
+                saved_by_name=act.person_name,
+            )
+        )
+    letter = session.get_one(Letter, letter_id)
+    letter.languages, letter.prevails = list(languages), prevails
+    session.flush()
+
+
 def _load_reviewed_copy(
     session: Session, view: LetterView, versions: Mapping[str, int]
 ) -> dict[str, WorkingCopyText]:
@@ -348,8 +396,10 @@ def _build_document(session: Session, view: LetterView, texts: Mapping[str, Work
     The same text therefore has the same digest, however the editing format numbers its paragraphs.
     """
     sources = {language: text.text for language, text in texts.items()}
-    document = validate_document(plain_text.parse_document(view.languages, view.prevails, sources))
-    require_stored_images(session, document.sections)
+    document = plain_text.parse_document(view.languages, view.prevails, sources)
+    if view.pdf_file:
+        return validate_document(attach_pdf(session, document, view.pdf_file))
+    require_stored_images(session, validate_document(document).sections)
     latest = load_latest_revision(session, view.id)
     return preserve_block_ids(
         latest.document if latest else None, document, _list_used_locations(session, view)

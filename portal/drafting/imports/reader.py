@@ -13,6 +13,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.drafting.docx.deadlines import split_deadline_mark
 from portal.drafting.docx.package import MAX_BYTES, make_file_error, open_docx
+from portal.drafting.finished_pdf import build_pdf_document
 from portal.drafting.imports.assembly import LetterParts, find_letter_parts
 from portal.drafting.imports.comparison import record_differences
 from portal.drafting.imports.docx import WordBody, read_docx
@@ -44,9 +45,9 @@ from portal.drafting.text.document import (
 from portal.drafting.text.inline import Run, to_plain_text, write_inline
 from portal.drafting.text.lists import DECIMAL
 from portal.drafting.text.plain_text import MAX_SOURCE, ParsedText, text_to_source
+from portal.lib.pdf.uploads.service import CleanedPdf, UnusablePdfError, clean_pdf
 
-FILE_SUFFIXES: Final = (".docx", ".md", ".markdown", ".txt")
-_OTHER_FORMATS: Final = {b"%PDF": "PDF", b"{\\rtf": "RTF"}
+FILE_SUFFIXES: Final = (".docx", ".md", ".markdown", ".txt", ".pdf")
 _PLAIN_PARTS: Final = frozenset({Part.subject, Part.salutation, Part.body, Part.closing})
 """The parts of a text that needs no review."""
 
@@ -61,6 +62,9 @@ class ImportedLetter:
     address, ``copies`` has one entry for each copy recipient, and ``signatories`` one for each organisation
     that was typed as a signatory. ``needs_review`` is true if any text was moved or removed. ``images`` maps
     the digest of each image file to the bytes to store.
+
+    A finished PDF has ``pdf``, and its one text holds only a subject. ``confirm_changes`` means that the user
+    accepted the pages that cleaning changed.
     """
 
     texts: Mapping[str, ParsedText]
@@ -71,9 +75,14 @@ class ImportedLetter:
     signatories: tuple[str, ...] = ()
     needs_review: bool = False
     images: Mapping[str, bytes] = field(default_factory=dict)
+    pdf: CleanedPdf | None = None
+    confirm_changes: bool = False
 
     def to_document(self, default_subject: str) -> Document:
         """Return the document, which may still have errors. Its first language prevails."""
+        if self.pdf:
+            [(language, text)] = self.texts.items()
+            return build_pdf_document(self.pdf, text.subject or default_subject, language)
         return Document(
             languages=tuple(self.texts),
             prevails=next(iter(self.texts)),
@@ -85,19 +94,22 @@ class ImportedLetter:
 def import_file(
     data: bytes, name: str, language: str | None = None, *, parts: Sequence[Part] | None = None
 ) -> ImportedLetter:
-    """Import a .docx, .md or .txt file. The language is detected unless it is given.
+    """Import a .docx, .md, .txt or .pdf file. The language is detected unless it is given.
 
+    Cleaning a PDF can take seconds, so call this outside a write transaction.
     Raises `ValidationError` if the file is damaged, encrypted, too large, empty or of another type.
     """
     suffix = PurePath(name).suffix.lower()
+    if suffix == ".pdf" or data.startswith(b"%PDF"):
+        return _import_pdf(data, name, language)
     if len(data) > MAX_BYTES:
         raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
-    if other_format := next((kind for start, kind in _OTHER_FORMATS.items() if data.startswith(start)), None):
+    if data.startswith(b"{\\rtf"):
         raise make_file_error(
             msg(
                 "%(kind)s files cannot be imported. Save the file as a Word document (.docx) or paste "
                 "the text.",
-                kind=other_format,
+                kind="RTF",
             )
         )
     if data and (suffix in {".docx", ".doc"} or data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0"))):
@@ -105,8 +117,18 @@ def import_file(
         source = scan_docx(file)
         return build_letter(replace(read_docx(file), source=source), language, parts=parts)
     if suffix and suffix not in FILE_SUFFIXES:
-        raise make_file_error(msg("Choose a Word (.docx), Markdown (.md) or text (.txt) file."))
+        raise make_file_error(msg("Choose a PDF, Word (.docx), Markdown (.md) or text (.txt) file."))
     return import_text(_decode(data), language, markdown=suffix in {".md", ".markdown"}, parts=parts)
+
+
+def _import_pdf(data: bytes, name: str, language: str | None) -> ImportedLetter:
+    try:
+        cleaned = clean_pdf(data)
+    except UnusablePdfError as error:
+        raise make_file_error(error.message) from error
+    text = " ".join(paragraph for page in cleaned.texts for paragraph in page)
+    language = language or detect_language(text or PurePath(name).stem)
+    return ImportedLetter({language: ParsedText("", ())}, needs_review=True, pdf=cleaned)
 
 
 def import_text(

@@ -14,6 +14,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service, working_copy
+from portal.drafting.finished_pdf import attach_pdf, store_pdf
 from portal.drafting.images import store_images
 from portal.drafting.imports.conventions import RECIPIENT_LABEL
 from portal.drafting.imports.losses import ImportNotice, Loss, summarize_losses
@@ -24,7 +25,8 @@ from portal.drafting.models import Letter
 from portal.drafting.service import LetterView
 from portal.drafting.text.blocks import list_entries
 from portal.drafting.text.document import LANGUAGE, MAX_SUBJECT, BlockKind, Document
-from portal.drafting.text.plain_text import parse_document
+from portal.drafting.text.plain_text import SourceParser, parse_document
+from portal.drafting.text.validation import validate_document
 from portal.lib.storage.store import FileStore
 
 
@@ -75,7 +77,7 @@ def create_imported_letter(
 ) -> LetterView:
     """Create a letter whose working copy is *imported*. Without a subject, it takes the campaign's title.
 
-    Its images are stored in *files*. Without that store, they must be added again before publishing.
+    Its images or PDF are stored in *files*. Without that store, they must be added again before publishing.
     """
     require_permission(act, Permission.letter_create)
     if not all(LANGUAGE.fullmatch(language) for language in imported.texts):
@@ -91,9 +93,42 @@ def create_imported_letter(
         document,
         {"notices": notices, "signatories": list(imported.signatories), "doubts": doubts},
     )
-    if files is not None and imported.images:
-        store_images(session, act, images=imported.images.values(), files=files)
+    if files is not None:
+        _store_files(session, act, imported, document, files)
     return letter
+
+
+def replace_letter(
+    session: Session,
+    act: Actor,
+    *,
+    letter_id: str,
+    imported: ImportedLetter,
+    files: FileStore,
+    versions: Mapping[str, int],
+) -> None:
+    """Replace the working copy, with any translations. Without a subject, *imported* keeps the letter's.
+
+    Raises `ValidationError`, and `StaleDataError` unless *versions* are those of the working copy.
+    """
+    copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
+    subjects = {code: SourceParser(stored.text).subject or "" for code, stored in copy.items()}
+    document = imported.to_document(get_localized_text(subjects, next(iter(imported.texts))))
+    working_copy.replace_working_copy(session, act, letter_id=letter_id, document=document, versions=versions)
+    _store_files(session, act, imported, document, files)
+    doubts = [(block.part, block.text) for block in imported.assignments if block.is_doubtful]
+    losses = list_losses(imported.notices)
+    record_import(session, act, letter_id=letter_id, losses=losses, doubts=doubts, replaces_text=True)
+
+
+def _store_files(
+    session: Session, act: Actor, imported: ImportedLetter, document: Document, files: FileStore
+) -> None:
+    if imported.pdf:
+        validate_document(document)
+        store_pdf(session, act, cleaned=imported.pdf, files=files, confirm_changes=imported.confirm_changes)
+    elif imported.images:
+        store_images(session, act, images=imported.images.values(), files=files)
 
 
 def copy_letter(
@@ -114,8 +149,14 @@ def copy_letter(
         document = parse_document(
             original.languages, original.prevails, {code: copy[code].text for code in copy}
         )
+        if original.pdf_file:
+            document = attach_pdf(session, document, original.pdf_file)
     text = document
-    if readdress and names != campaigns.load_campaign(session, original.campaign_id).addressee["names"]:
+    if (
+        readdress
+        and not document.pdf
+        and names != campaigns.load_campaign(session, original.campaign_id).addressee["names"]
+    ):
         text = _drop_recipient_blocks(document)
     return _add_own_letter(session, act, campaign_id, text, {} if text == document else {"readdressed": True})
 

@@ -319,8 +319,12 @@ def parse_document(languages: Sequence[str], prevails: str, sources: dict[str, s
 
 
 def document_to_source(document: Document, language: str) -> str:
-    """Serialize one language of *document* to the editing format; the inverse of `parse_source`."""
-    return text_to_source(ParsedText(document.subject[language], document.sections[language]), language)
+    """Serialize one language of *document* to the editing format; the inverse of `parse_source`.
+
+    Of a finished PDF, only the subject can be edited.
+    """
+    sections = () if document.pdf else document.sections[language]
+    return text_to_source(ParsedText(document.subject[language], sections), language)
 
 
 def text_to_source(text: ParsedText, language: str) -> str:

@@ -44,6 +44,9 @@ def find_document_errors(document: Document) -> tuple[FieldError, ...]:
         for language in document.languages
     ):
         return (FieldError("languages", msg("Enter the text in every language of the letter.")),)
+    if document.pdf:  # Only its subject is typeset.
+        problem = check_heading_text(document.subject[document.prevails], is_subject=True)
+        return (FieldError(f"{document.prevails}/subject", problem),) if problem else ()
     errors: list[FieldError] = []
     for language in document.languages:
         errors += _find_text_errors(document, language)
@@ -65,6 +68,8 @@ def validate_document(document: Document) -> Document:
 
 def list_exceeded_limits(document: Document) -> Iterator[LazyMessage]:
     """Yield a message for each size limit that the text exceeds. Long paragraphs are quoted, not located."""
+    if document.pdf:
+        return
     for language in document.languages:
         yield from (error.sentence for error in _find_size_errors(document, language))
         for block in document.iter_blocks(language):

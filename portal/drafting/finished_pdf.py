@@ -1,0 +1,115 @@
+"""Store a finished PDF, and build the document that stands for it.
+
+As with `images`, a document names its file by digest, so it may name only one that `store_pdf` recorded. The
+extracted text is recorded too, because the checks for withheld names read that text instead of the pages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor, require_permission
+from portal.core.digest import digest_bytes
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission
+from portal.drafting.models import UploadedPdf
+from portal.drafting.text.document import Block, BlockKind, Document, FinishedPdf, Section
+from portal.drafting.text.inline import escape_inline
+from portal.lib.pdf.uploads.service import CleanedPdf
+from portal.lib.storage.store import FileStore
+
+NOT_EDITABLE = msg("This letter is a finished PDF. Its text can be changed only by replacing the file.")
+
+
+class UnconfirmedPagesError(ValidationError):
+    """Cleaning changed how some pages look, and the user has not accepted the result."""
+
+    def __init__(self, pages: Sequence[int]) -> None:
+        message = msg(
+            "Cleaning changed these pages: %(pages)s. Compare both versions and confirm the changes.",
+            pages=", ".join(map(str, pages)),
+        )
+        super().__init__([FieldError("confirm_changes", message)], message)
+
+
+def build_pdf_document(cleaned: CleanedPdf, subject: str, language: str) -> Document:
+    """Return the document for a cleaned file. No I/O."""
+    pdf = FinishedPdf(digest_bytes(cleaned.data), len(cleaned.data), len(cleaned.texts))
+    return _build_document(pdf, cleaned.texts, subject, language)
+
+
+def list_pdf_notices(cleaned: CleanedPdf) -> list[LazyMessage]:
+    """Return what staff must be told about an upload, apart from its changed pages."""
+    removed = msg("The file’s digital signature was removed. The letter is sealed when it is issued.")
+    notices = (removed if cleaned.had_signature else None, describe_missing_text(cleaned.texts))
+    return [notice for notice in notices if notice]
+
+
+def describe_missing_text(pages: Sequence[Sequence[object]]) -> LazyMessage | None:
+    """Return a notice if any of the *pages*, each given as its paragraphs, has no text."""
+    if all(pages):
+        return None
+    return msg(
+        "No text was found on these pages, which may be scans: %(pages)s. They cannot be checked for "
+        "signatories or withheld names, so read them yourself.",
+        pages=", ".join(str(number) for number, paragraphs in enumerate(pages, 1) if not paragraphs),
+    )
+
+
+def store_pdf(
+    session: Session, act: Actor, *, cleaned: CleanedPdf, files: FileStore, confirm_changes: bool = False
+) -> None:
+    """Store a cleaned file and allow letters to use it. Idempotent. Raises `UnconfirmedPagesError`."""
+    require_permission(act, Permission.text_edit)
+    if cleaned.changed_pages and not confirm_changes:
+        raise UnconfirmedPagesError(cleaned.changed_pages)
+    file, texts = files.put(cleaned.data), [list(page) for page in cleaned.texts]
+    db.insert_if_absent(session, UploadedPdf, "file", file=file, size=len(cleaned.data), texts=texts)
+
+
+def is_stored_pdf(session: Session, file: str) -> bool:
+    """Return True if `store_pdf` recorded the digest *file*. No access check."""
+    return session.get(UploadedPdf, file) is not None
+
+
+def attach_pdf(session: Session, document: Document, file: str) -> Document:
+    """Return the stored PDF *file* with the subject and language of *document*. Raises `ValidationError`."""
+    if (row := session.get(UploadedPdf, file)) is None:
+        raise _make_missing_error()
+    pdf = FinishedPdf(row.file, row.size, len(row.texts))
+    return _build_document(pdf, row.texts, document.subject[document.prevails], document.prevails)
+
+
+def require_stored_pdf(session: Session, document: Document) -> None:
+    """Raise `ValidationError` if *document* has a PDF, unless its file and text are exactly as recorded."""
+    if document.pdf and document != attach_pdf(session, document, document.pdf.file):
+        raise _make_missing_error()
+
+
+def require_typed_text(*documents: Document) -> None:
+    """Raise `Conflict` if any of the *documents* is a finished PDF."""
+    if any(document.pdf for document in documents):
+        raise Conflict(NOT_EDITABLE)
+
+
+def _make_missing_error() -> ValidationError:
+    return ValidationError([FieldError("file", msg("The file is no longer available. Upload it again."))])
+
+
+def _build_document(
+    pdf: FinishedPdf, texts: Sequence[Sequence[str]], subject: str, language: str
+) -> Document:
+    sections = tuple(_build_section(number, paragraphs) for number, paragraphs in enumerate(texts, 1))
+    return Document((language,), language, {language: subject}, {language: sections}, pdf)
+
+
+def _build_section(page: int, paragraphs: Sequence[str]) -> Section:
+    blocks = (
+        Block(f"p{number}", BlockKind.paragraph, escape_inline(text))
+        for number, text in enumerate(paragraphs, 1)
+    )
+    return Section(f"page-{page}", "", tuple(blocks))
