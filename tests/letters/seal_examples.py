@@ -27,7 +27,7 @@ class _Stream(pdfdoc.PDFStream):
         super().__init__(dictionary, data, [pdfdoc.PDFZCompress])
 
 
-def render_stub_pdf(projection, schedule, _pictures=(), *, embed=None):
+def render_stub_pdf(projection, schedule, _pictures=(), _get_file=None, *, embed=None):
     """Render a deterministic stub of the letter, with one page per section.
 
     The projection and schedule are embedded, or the pair *embed* if it is given.

@@ -73,7 +73,9 @@ def render_draft(act: Actor, *, round_id: str, edition: str, house: Installation
     edition_kind = _parse_edition(edition)
     record, works, revision = db.read(_build_draft_record, act, round_id=round_id, house=house)
     projection, schedule = editions.project_record(record, edition_kind, works)
-    pdf = render_letter_pdf(projection, schedule, images.load_record_images(projection, house.files.get))
+    pdf = render_letter_pdf(
+        projection, schedule, images.load_record_images(projection, house.files.get), house.files.get
+    )
     return DraftPdf(pdf, f"draft.revision-{revision}.{projection['edition']}.pdf")
 
 
@@ -158,6 +160,7 @@ def render_signer_preview(
         subject=dict(document.subject),
         revision={"number": view.revision_number, "digest": view.revision_digest},
         sections=document.as_json()["sections"],
+        pdf=document.as_json().get("pdf"),
         quorum={
             "rule": {},
             "sentence": dict.fromkeys(languages, "-"),
@@ -177,4 +180,6 @@ def render_signer_preview(
     record = records.build_full_record(letter, issuers, (), salt="0" * 64)
     projection, _schedule = editions.project_record(record, records.EditionKind.addressee, ())
     projection["exhibits"] = details.exhibits if details else []
-    return render_text_pdf(projection, images.load_record_images(projection, house.files.get), details)
+    return render_text_pdf(
+        projection, images.load_record_images(projection, house.files.get), details, house.files.get
+    )

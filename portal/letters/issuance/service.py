@@ -431,7 +431,7 @@ def _seal_editions(
         projection["seal"] = {**house.seal_facts(), "timestamped": authority is not None}
         projection["log"] = house.log_facts()
         unsealed = render_letter_pdf(
-            projection, schedule, images.load_record_images(projection, house.files.get)
+            projection, schedule, images.load_record_images(projection, house.files.get), house.files.get
         )
         progress.step(2 * number + 1)
         pdf = seal_pdf(

@@ -396,6 +396,7 @@ def _build_letter_content(
         subject=dict(document.subject),
         revision={"number": frozen.revision_number, "digest": frozen.revision_digest},
         sections=document.as_json()["sections"],
+        pdf=document.as_json().get("pdf"),
         quorum={
             "rule": dict(frozen.rule),
             "sentence": frozen.rule_sentence.render_by_language(languages),

@@ -6,11 +6,11 @@ order. The seal is added later as an incremental update, so the sealed file star
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, time
 from typing import Any
 
-from portal.core.digest import canonical_json
+from portal.core.digest import canonical_json, digest_bytes
 from portal.letters.pdf.approval import ApprovalDetails, layout_approval
 from portal.letters.pdf.labels import label
 from portal.letters.pdf.page_template import LayoutContext, PageDecorator
@@ -23,6 +23,7 @@ from portal.letters.pdf.v5.pages import RunningHeads
 from portal.letters.record.images import iter_image_refs
 from portal.letters.record.schedule import ScheduleRow, is_schedule_escaped, read_schedule
 from portal.letters.record.schema import LAYOUT, OLDEST_LAYOUT
+from portal.lib.pdf.append import append_pages
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.images import JpegImage, PdfImage
 from portal.lib.pdf.metadata import PdfAttachment, PdfMetadata
@@ -32,18 +33,22 @@ from portal.lib.pdf.text.typesetter import Typesetter, use_typesetter
 
 
 def render_letter_pdf(
-    projection: Mapping[str, Any], schedule_csv: bytes, pictures: Iterable[PdfImage] = ()
+    projection: Mapping[str, Any],
+    schedule_csv: bytes,
+    pictures: Iterable[PdfImage] = (),
+    get_file: Callable[[str], bytes] | None = None,
 ) -> bytes:
-    """Render the unsealed PDF/A-3 of one edition.
+    """Render the unsealed PDF of one edition. A typed letter is a PDF/A-3.
 
     *projection* is the edition's ``rensho/letter/1`` record, and *schedule_csv* is the content of
     ``schedule.<edition>.csv`` (ignored if the record has no schedule).
     Both are embedded unchanged, the record in canonical form. Of *pictures*, only those that the
-    record refers to (`portal.letters.record.images`) are used.
+    record refers to (`portal.letters.record.images`) are used. If the letter is a finished PDF, *get_file*
+    returns it by its digest, and the result starts with its bytes.
 
     Raise `portal.lib.pdf.text.characters.MissingGlyphError` or `UnprintableTextError` for text that cannot
     be printed; both are `ValueError` subclasses that name the string. Raise `ValueError` for an unsupported
-    layout version, a schedule not written by `portal.letters.record.schedule`, or a missing image.
+    layout version, a schedule not written by `portal.letters.record.schedule`, or a missing image or PDF.
     """
     if projection["layout"] not in range(OLDEST_LAYOUT, LAYOUT + 1):
         raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
@@ -52,7 +57,7 @@ def render_letter_pdf(
         canvas = _draw_letter(letter, schedule_csv)
         for attachment in _build_attachments(letter, schedule_csv):
             canvas.attach(attachment)
-        return canvas.finish()
+        return _finish(letter, canvas, get_file)
 
 
 def check_letter_layout(projection: Mapping[str, Any], schedule_csv: bytes) -> None:
@@ -82,7 +87,10 @@ def _draw_letter(letter: LayoutContext, schedule_csv: bytes) -> PdfCanvas:
 
 
 def render_text_pdf(
-    projection: Mapping[str, Any], pictures: Iterable[PdfImage] = (), details: ApprovalDetails | None = None
+    projection: Mapping[str, Any],
+    pictures: Iterable[PdfImage] = (),
+    details: ApprovalDetails | None = None,
+    get_file: Callable[[str], bytes] | None = None,
 ) -> bytes:
     """Render the letter's text in each language, without signatories. *details* add annexes and terms."""
     letter = LayoutContext(projection, {image.digest: image for image in pictures})
@@ -91,7 +99,17 @@ def render_text_pdf(
         pages = paginate_balanced(blocks, letter.frame)
         canvas = PdfCanvas(_build_metadata(letter), letter.size)
         draw_pages(canvas, pages, letter.frame, RunningHeads(letter, pages))
+        return _finish(letter, canvas, get_file)
+
+
+def _finish(letter: LayoutContext, canvas: PdfCanvas, get_file: Callable[[str], bytes] | None) -> bytes:
+    """Return the canvas's PDF, appended to the letter's finished PDF if it has one."""
+    if "pdf" not in letter.record:
         return canvas.finish()
+    digest = letter.record["pdf"]["file"]
+    if get_file is None or digest_bytes(approved := get_file(digest)) != digest:
+        raise ValueError(f"the approved PDF {digest} is missing")
+    return append_pages(approved, canvas.finish())
 
 
 def _get_typesetter(letter: LayoutContext) -> Typesetter:

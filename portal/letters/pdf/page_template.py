@@ -183,6 +183,11 @@ class LayoutContext:
         return [member for member in self.record["signatories"]["named"] if member.get("issuer")]
 
     @property
+    def uploaded_pages(self) -> int:
+        """The number of pages of the finished PDF that precede those laid out here. 0 for a typed letter."""
+        return int(self.record["pdf"]["pages"]) if "pdf" in self.record else 0
+
+    @property
     def file_stem(self) -> str:
         return str(self.record.get("edition") or "draft")
 

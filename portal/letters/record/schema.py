@@ -162,6 +162,7 @@ class LetterContent:
     - ``has_schedule``: False if the campaign collects no works lists. The record's ``schedule`` is then null.
     - ``options``: ``layout``, ``presentation``, ``contact``, ``published_list`` and ``time_zone``
       (`portal.letters.record.presentation`).
+    - ``pdf``: the file, size and pages of a finished PDF, whose ``sections`` are not printed.
     """
 
     reference: str
@@ -189,6 +190,7 @@ class LetterContent:
     annexed: bool = False
     has_schedule: bool = True
     options: Mapping[str, Any] = field(default_factory=dict)
+    pdf: Mapping[str, Any] | None = None
 
 
 def build_full_record(
@@ -246,6 +248,7 @@ def build_full_record(
         "verify_url": letter.verify_url,
         "salt": salt,
         **letter.options,
+        **({"pdf": dict(letter.pdf)} if letter.pdf else {}),
     }
     _add_optional_parts(record, letter, signatories)
     return record if counted is None else {**record, "counted": dict(counted)}

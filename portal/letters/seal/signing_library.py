@@ -26,6 +26,7 @@ from pyhanko_certvalidator.errors import RevokedError
 from pyhanko_certvalidator.registry import SimpleCertificateStore
 
 from portal.letters.seal import asn1_preload
+from portal.lib.pdf.append import find_appended_offset
 
 __all__ = [
     "CertificateValidator",
@@ -73,6 +74,11 @@ class MetadataPreservingWriter(IncrementalPdfFileWriter):
 
     def _update_meta(self) -> None:
         """Do nothing. The base class would write a new modification date and producer."""
+
+    def find_page_for_modification(self, page_ix: int) -> Any:
+        """Put a finished PDF's signature fields on the last page, so that no uploaded page is rewritten."""
+        is_appended = find_appended_offset(self.input_stream.getvalue())
+        return super().find_page_for_modification(-1 if is_appended else page_ix)
 
 
 class FixedTimeSigner(PdfSigner):

@@ -76,7 +76,7 @@ class SealedPdf:
 
     @property
     def revisions(self) -> int:
-        """The number of PDF revisions: one for the letter and one more for the seal."""
+        """The number of PDF revisions: one for any finished PDF, one for our pages and one for the seal."""
         with _wrap_parse_errors():
             return int(self._reader.total_revisions)
 
@@ -118,13 +118,13 @@ class SealedPdf:
         return files
 
     @_wrap_parse_errors()
-    def read_images(self, drawn: frozenset[str]) -> tuple[PdfImage, ...]:
-        """Return the images in the unsealed revision with the digests *drawn* (`portal.lib.pdf.images`)."""
-        return tuple(self._iter_images(drawn)) if drawn else ()
+    def read_images(self, drawn: frozenset[str], revision: int = 0) -> tuple[PdfImage, ...]:
+        """Return the images that *revision* adds with the digests *drawn* (`portal.lib.pdf.images`)."""
+        return tuple(self._iter_images(drawn, revision)) if drawn else ()
 
-    def _iter_images(self, digests: frozenset[str]) -> Iterator[PdfImage]:
+    def _iter_images(self, digests: frozenset[str], revision: int) -> Iterator[PdfImage]:
         """Stop at the last image that is needed. `differs_from` covers the remaining objects."""
-        original, missing = self._reader.get_historical_resolver(0), set(digests)
+        original, missing = self._reader.get_historical_resolver(revision), set(digests)
         for ref in sorted(original.explicit_refs_in_revision(), key=lambda ref: ref.idnum):
             value = original.get_object(ref)
             if isinstance(value, generic.StreamObject) and _get_resolved(value, "/Subtype", None) == "/Image":
@@ -138,36 +138,40 @@ class SealedPdf:
     # --- Comparison with the re-rendered letter ---
 
     @_wrap_parse_errors()
-    def differs_from(self, rendered: bytes) -> LazyMessage | None:
+    def differs_from(self, rendered: bytes, revision: int = 0) -> LazyMessage | None:
         """Return how the document differs from *rendered* plus a seal, or None if it does not.
 
         The file usually starts with exactly *rendered*. If it does not, for example because another zlib
         version compressed it, the objects are compared with their streams decoded.
-        """
-        if self._reader.total_revisions != 2:
-            return msg(
-                "The file was updated %(n)s times after it was created.", n=self._reader.total_revisions - 1
-            )
-        expected = PdfFileReader(io.BytesIO(rendered), strict=True)
-        original = self._reader.get_historical_resolver(0)
-        tables = self._reader.xrefs
-        letter = self.data[: min(_get_object_offsets(tables, revision=1))]
-        is_same = letter == rendered or (
-            _have_same_objects(expected, original)
-            and _strip_streams(rendered, expected.xrefs, expected) == _strip_streams(letter, tables, original)
-        )
-        # The update comes first, because its faults do not depend on how this installation renders.
-        return self._update_problem(original) or (None if is_same else PAGES_DIFFER)
 
-    def _update_problem(self, original: Any) -> LazyMessage | None:
-        """Check that the seal's update only adds objects and links them from the catalogue and one page."""
+        *revision* is the one that holds our pages. The caller checks the bytes of a finished PDF before it.
+        """
+        if (updates := self._reader.total_revisions - revision - 1) != 1:
+            return msg("The file was updated %(n)s times after it was created.", n=updates)
+        original = self._reader.get_historical_resolver(revision)
+        tables = self._reader.xrefs
+        letter = self.data[: min(_get_object_offsets(tables, revision=revision + 1))]
+        if not (is_same := letter == rendered):
+            expected = PdfFileReader(io.BytesIO(rendered), strict=True)
+            is_same = _have_same_objects(expected, original, revision) and (
+                _strip_streams(rendered, expected.xrefs, expected, revision)
+                == _strip_streams(letter, tables, original, revision)
+            )
+        # The seal must continue from the letter's own table, or readers would never see the compared bytes.
+        is_same &= tables.get_startxref_for_revision(revision) == letter.rfind(b"\nxref\n") + 1
+        # The update comes first, because its faults do not depend on how this installation renders.
+        return self._update_problem(original, revision) or (None if is_same else PAGES_DIFFER)
+
+    def _update_problem(self, original: Any, revision: int) -> LazyMessage | None:
+        """Check that the seal's update only adds objects and links them from the catalogue and our pages."""
         reader = self._reader
-        original_refs = reader.xrefs.explicit_refs_in_revision(0)
+        own_refs = reader.xrefs.explicit_refs_in_revision(revision)
+        original_refs = own_refs | reader.xrefs.explicit_refs_in_revision(0)
         page = original.root["/Pages"]
         for _ in range(MAX_DEPTH):
             page = page["/Kids"][0] if page["/Type"] == "/Pages" else page
         annotations = page.raw_get("/Annots") if "/Annots" in page else None
-        update_refs = reader.xrefs.explicit_refs_in_revision(1)
+        update_refs = reader.xrefs.explicit_refs_in_revision(revision + 1)
         for ref in update_refs & original_refs:
             old, new = original.get_object(ref), reader.get_object(ref)
             if (ref.idnum, ref.generation) == (reader.root_ref.idnum, reader.root_ref.generation):
@@ -182,9 +186,10 @@ class SealedPdf:
                     and annotations.idnum == ref.idnum
                     and _appends_only_signature(old, new)
                 )
-            if not is_allowed:
+            if not is_allowed or ref not in own_refs:
                 return msg("Parts of the letter were altered during sealing.")
-        if reader.xrefs.refs_freed_in_revision(1) or _get_trailer_refs(reader) != _get_trailer_refs(original):
+        freed = reader.xrefs.refs_freed_in_revision(revision + 1)
+        if freed or _get_trailer_refs(reader) != _get_trailer_refs(original):
             return msg("Parts of the letter were altered during sealing.")
         if not adds_only_validation_streams(reader, update_refs, original_refs):
             return msg("Unexpected content was added during sealing.")
@@ -258,13 +263,14 @@ def _iter_name_tree(tree: Any) -> Iterator[Any]:
 def serialize_uncompressed(pdf: bytes) -> bytes:
     """Return all that `SealedPdf.differs_from` compares of an unsealed PDF, whichever zlib compressed it."""
     reader = PdfFileReader(io.BytesIO(pdf), strict=True)
-    objects = map(reader.get_object, _get_object_offsets(reader.xrefs, revision=0).values())
-    return b"".join((_strip_streams(pdf, reader.xrefs, reader), *map(_serialize_object, objects)))
+    revision = reader.total_revisions - 1
+    objects = map(reader.get_object, _get_object_offsets(reader.xrefs, revision=revision).values())
+    return b"".join((_strip_streams(pdf, reader.xrefs, reader, revision), *map(_serialize_object, objects)))
 
 
-def _have_same_objects(expected: Any, actual: Any) -> bool:
-    """Return True if two documents have the same objects, comparing streams after decoding."""
-    expected_refs = expected.xrefs.explicit_refs_in_revision(0)
+def _have_same_objects(expected: Any, actual: Any, revision: int) -> bool:
+    """Return True if two documents have the same objects in *revision*, comparing streams after decoding."""
+    expected_refs = expected.xrefs.explicit_refs_in_revision(revision)
     numbers = {(ref.idnum, ref.generation) for ref in expected_refs}
     if numbers != {(ref.idnum, ref.generation) for ref in actual.explicit_refs_in_revision()}:
         return False
@@ -283,14 +289,14 @@ def _get_object_offsets(tables: Any, *, revision: int) -> dict[int, Any]:
     return dict(sorted((int(tables.get_historical_ref(ref, revision)), ref) for ref in refs))
 
 
-def _strip_streams(data: bytes, tables: Any, document: Any) -> bytes:
-    """Return the first revision without its stream data and the lengths and offsets that depend on it.
+def _strip_streams(data: bytes, tables: Any, document: Any, revision: int) -> bytes:
+    """Return *data* without the stream data of *revision* and the lengths and offsets that depend on it.
 
     Unreferenced bytes are included. They could hold content that a later cross-reference table activates (a
     shadow attack), which comparing objects would miss.
     """
     chunks, position = [], 0
-    for offset, ref in _get_object_offsets(tables, revision=0).items():
+    for offset, ref in _get_object_offsets(tables, revision=revision).items():
         value = document.get_object(generic.Reference(ref.idnum, ref.generation, document))
         if isinstance(value, generic.StreamObject):
             match = _STREAM.search(data, offset)

@@ -27,6 +27,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal import asn1_preload
+from portal.lib.pdf.append import find_appended_offset
 
 asn1_preload.preload_asn1_tables()
 
@@ -88,7 +89,11 @@ class SignatureRange:
 
 
 def find_signatures(data: bytes) -> list[SignatureRange]:
-    """Return the byte range of every signature. A range that does not begin at 0 gets ``start=0``."""
+    """Return the byte range of every signature. A range that does not begin at 0 gets ``start=0``.
+
+    A finished PDF at the start is skipped: it may contain any bytes, and the record step checks its digest.
+    """
+    data = data[find_appended_offset(data) :]
     ranges = []
     for match in _BYTE_RANGE.finditer(data):
         first, start, end, rest = (int(number) for number in match.groups())

@@ -15,7 +15,7 @@ from portal.audit import merkle
 from portal.audit.keys import get_base_origin
 from portal.audit.signed_note import NoteError, TlogProof, UnknownKeyError, Verifier
 from portal.core import layouts
-from portal.core.digest import canonical_json, digest_bytes
+from portal.core.digest import canonical_json, digest_bytes, digest_of
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.record import images
 from portal.letters.record.schedule import read_schedule
@@ -64,8 +64,14 @@ _CANNOT_RENDER: Final = msg("The letter cannot be regenerated from the embedded 
 _ARITHMETICS: Final = (STANDARD, LEGACY["3.12"], LEGACY["3.14"])
 """One interpreter for each way of adding. A letter with a character unknown to Python was never issued."""
 
+_REVISION_KEYS: Final = ("languages", "prevails", "subject", "sections", "pdf")
+"""The keys of a finished PDF's record that make up the approved revision."""
+
 LetterRenderer = Callable[[Mapping[str, Any], bytes, Iterable[PdfImage]], bytes]
-"""A function that renders the unsealed PDF from a projection, its schedule and its images."""
+"""A function that renders the unsealed PDF from a projection, its schedule and its images.
+
+For a finished PDF it also gets ``get_file``, as `portal.letters.pdf.letter.render_letter_pdf` does.
+"""
 
 
 @dataclass
@@ -354,10 +360,14 @@ def _compare_pages(context: _VerificationContext, interpreters: Iterable[Interpr
     assert context.pdf is not None
     assert context.projection is not None
     image_digests = frozenset(str(image["drawn"]) for image in images.iter_image_refs(context.projection))
-    pictures = context.pdf.read_images(image_digests)
+    approved = context.projection.get("pdf")
+    revision = 1 if approved else 0
+    options = {"get_file": lambda _digest: context.data[: approved["size"]]} if approved else {}
+    pictures = context.pdf.read_images(image_digests, revision)
     for interpreter in interpreters:
         with emulate(interpreter):
-            problem = context.pdf.differs_from(context.render(context.projection, context.schedule, pictures))
+            rendered = context.render(context.projection, context.schedule, pictures, **options)
+            problem = context.pdf.differs_from(rendered, revision)
         if problem != PAGES_DIFFER:
             return problem
     return PAGES_DIFFER
@@ -372,6 +382,11 @@ def _check_embedded_files(context: _VerificationContext, projection: Mapping[str
             rows = len(read_schedule(context.schedule))
             if (declared["digest"], declared["rows"]) != (digest_bytes(context.schedule), rows):
                 return msg("The embedded schedule of works does not match the record.")
+        if "pdf" in projection and (
+            digest_bytes(context.data[: projection["pdf"]["size"]]) != projection["pdf"]["file"]
+            or digest_of({key: projection[key] for key in _REVISION_KEYS}) != projection["revision"]["digest"]
+        ):
+            return msg("The file does not start with the PDF that the signatories approved.")
         fingerprint, is_stamped = projection["seal"]["fingerprint"], projection["seal"]["timestamped"]
     except (ValueError, KeyError, TypeError):
         return msg("The embedded record cannot be read.")

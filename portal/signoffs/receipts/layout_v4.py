@@ -6,10 +6,12 @@ Verification renders a receipt again and compares bytes, so this module must not
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any, Final
 
+from portal.drafting.text.document import Document
+from portal.drafting.text.redline import DiffKind, DiffPiece, RedlineRow
 from portal.signoffs.receipts import layout_v1, layout_v2, layout_v3
 from portal.signoffs.receipts.document import get_printed_person, is_sign_on
 from portal.signoffs.receipts.layout_v1_labels import Wording
@@ -22,6 +24,16 @@ _PHRASES: Final[Mapping[str, tuple[str, str]]] = {
     "consent.listing": (
         "Listing of works, unless the list or the naming choice restricts it",
         "著作物の掲載（リストや社名の掲載範囲による制限を優先）",
+    ),
+    "pdf": (
+        (
+            "The letter is a PDF file, which is not reproduced here. If it is issued, the sealed file starts "
+            "with the same bytes.\nPages: %(pages)s\nBytes: %(size)s\n%(file)s"
+        ),
+        (
+            "書簡はPDFファイルであり、ここには再掲しません。発行された場合、eシール付きファイルの先頭部分は"
+            "このファイルと一致します。\nページ数：%(pages)s\nバイト数：%(size)s\n%(file)s"
+        ),
     ),
     "printed": ("Name to print", "掲載する氏名"),
     "printed.declared": (
@@ -36,7 +48,17 @@ def render_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Render a proof document in one of layout 2's languages."""
     earlier = layout_v3.WordingV3 if is_sign_on(proof["receipt"]["act"]) else WordingV2
     wording, list_rows = _WordingV4(language, earlier(language)), partial(_list_rows, proof.get("voiding"))
-    return layout_v1.render_pages(proof, wording, layout_v2.list_letter_lines, list_rows)
+    return layout_v1.render_pages(proof, wording, partial(_list_letter_lines, wording), list_rows)
+
+
+def _list_letter_lines(wording: Wording, letter: Document, language: str) -> Iterator[RedlineRow]:
+    """Yield the letter's text, or the subject and digest of a finished PDF."""
+    if letter.pdf is None:
+        yield from layout_v2.list_letter_lines(letter, language)
+        return
+    description = wording.format_phrase("pdf", **asdict(letter.pdf))
+    for kind, text in (("subject", letter.subject[language]), ("paragraph", description)):
+        yield RedlineRow("", kind, DiffKind.same, (DiffPiece(DiffKind.same, text),))
 
 
 def _list_rows(

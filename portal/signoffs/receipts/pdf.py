@@ -46,6 +46,8 @@ def list_layout_numbers(proof: Mapping[str, Any]) -> list[int]:
     """Return the layouts that describe this proof document truthfully, newest first."""
     act = proof["receipt"]["act"]
     oldest = 2 if "voiding" in proof or "voided" in act else 1  # Layout 1 would conceal a voiding.
+    if "pdf" in proof.get("text", ()):  # Earlier layouts would print the extracted text as the letter.
+        oldest = 4
     return [
         number
         for number in sorted(LAYOUTS, reverse=True)

@@ -24,6 +24,7 @@ from portal.letters.pdf.v5.conventions import format_date
 from portal.letters.pdf.v5.letter_text import LetterText
 from portal.letters.pdf.v5.opening import layout_opening
 from portal.letters.pdf.v5.signature import layout_signature_block
+from portal.letters.pdf.v5.signature_page import layout_signature_page_head
 from portal.letters.pdf.v5.text import JAPANESE_CLOSINGS, TextLayout
 from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.canvas import GREY, get_serif_family
@@ -67,6 +68,12 @@ _LABELS: Final = {
         "ja": "本追補に署名した者は、同書面に賛同する者に加わります。以下は同書面と同一の文面であり、"
         "期限に変更はありません。",
     },
+    "supplement_pdf": {
+        "en": "Those who signed this supplement join that {document}. It is reproduced unchanged above,"
+        " and no deadline is extended.",
+        "ja": "本追補に署名した者は、同書面に賛同する者に加わります。前掲の書面は同書面と同一であり、"
+        "期限に変更はありません。",
+    },
     "supplement_supporters": {
         "en": "Supporters joining: {joining}. Withdrawn so far: {withdrawn}. Total as of this"
         " supplement: {total}.",
@@ -91,14 +98,18 @@ def layout_signed_text(
 ) -> Iterator[FlowBlock | PageBreak]:
     """Yield the letter in *language*. The signature is on the same page as the last lines of the text."""
     layout = LetterText(letter, language)
-    *text, last = (
-        *layout_opening(letter, language, layout),
-        *_layout_text(letter, layout),
-        *_layout_precedence_clause(letter, layout),
-    )
-    yield from text
-    yield from keep_end_with_next(last, WIDTH)
-    yield from map(layout.build_closing, _get_ending(layout))
+    if letter.uploaded_pages:
+        yield from layout_signature_page_head(letter)
+        yield from _layout_supplement_preamble(letter, language) if "supplements" in letter.record else ()
+    else:
+        *text, last = (
+            *layout_opening(letter, language, layout),
+            *_layout_text(letter, layout),
+            *_layout_precedence_clause(letter, layout),
+        )
+        yield from text
+        yield from keep_end_with_next(last, WIDTH)
+        yield from map(layout.build_closing, _get_ending(layout))
     yield from layout_signature_block(letter, language)
     contact, copies = _layout_contact(letter, language), layout_cc(letter, language)
     if letter.layout < 6:
@@ -223,7 +234,8 @@ def _layout_supplement_preamble(letter: LayoutContext, language: str) -> Iterato
         text = _label("supplement_issuers", language, document=noun, names=names)
         yield build_paragraph(text, language, justify=False, after=2)
     supporters = count_supporters(letter.record)
-    lines = [_label("supplement_signs" if supporters else "supplement_joins", language, document=noun)]
+    key = "supplement_signs" if supporters else "supplement_joins"
+    lines = [_label("supplement_pdf" if letter.uploaded_pages else key, language, document=noun)]
     supporter_counts = original.get("supporters", {"before": 0, "withdrawn": 0})
     has_supporters = bool(supporters or "supporters" in original)
     if not has_supporters or joining or original["before"] or original["withdrawn"]:

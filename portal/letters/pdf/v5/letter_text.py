@@ -34,10 +34,12 @@ class LetterText(TextLayout):
     """The text of a letter in one language. Lay out its parts in reading order, which numbers the footnotes.
 
     ``body`` holds the sections from the salutation to the closing. Before layout 6, that is all of them.
+    A finished PDF has no text to lay out.
     """
 
     def __init__(self, letter: LayoutContext, language: str) -> None:
-        sections = [section_from_json(section) for section in letter.record["sections"].get(language, ())]
+        printed = () if letter.uploaded_pages else letter.record["sections"].get(language, ())
+        sections = [section_from_json(section) for section in printed]
         is_numbered = (letter.record.get("presentation") or {}).get("numbered")
         numbering = number_text(sections, language) if is_numbered else None
         super().__init__(language, numbering, lambda day: format_date(letter, day, language))

@@ -52,6 +52,7 @@ class RunningHeads(PageDecorator):
     def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
         letter, frame, (_, height) = self._letter, self._letter.frame, self._letter.size
         text_language, is_first = self._pages[page - 1]
+        page, pages = page + letter.uploaded_pages, pages + letter.uploaded_pages
         language = text_language or letter.main_language
         style, is_labelled = get_sans_family(language), letter.shows_labels(language)
         if letter.watermarks:

@@ -68,8 +68,8 @@ def draw_seal(sheet: PdfCanvas, letter: LayoutContext, language: str, x: float, 
 def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     """Yield the association's name and its officers, two to a row. A draft has empty signature lines.
 
-    In Japanese the block is at the right margin and has no seal, which is on the first page. In a joint
-    letter each signature is under the name of its own organisation, and there is no seal.
+    In Japanese the block is at the right margin and a typed letter has its seal on the first page instead.
+    In a joint letter each signature is under the name of its own organisation, and there is no seal.
     """
     officers: Sequence[Officer] = letter.record.get("countersignatures") or ([{}] if letter.draft else [])
     name = str(letter.get_localized(letter.record["association"]["names"], language))
@@ -78,12 +78,13 @@ def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[Flo
             *({**officer, "organisation": name} for officer in officers),
             *(_describe_issuer(letter, language, member) for member in letter.joint_issuers),
         ]
-    has_seal = language != "ja" and not letter.joint_issuers
+    has_seal = (language != "ja" or letter.uploaded_pages > 0) and not letter.joint_issuers
     rows = [officers[start : start + 2] for start in range(0, len(officers), 2)]
     if not rows and has_seal and _get_seal(letter):
         rows = [()]
     columns = 2 if len(officers) > 1 else 1
-    left = WIDTH + _GUTTER - columns * (_COLUMN_WIDTH + _GUTTER) if language == "ja" else 0.0
+    right = WIDTH - SEAL_SIZE if has_seal and _get_seal(letter) else WIDTH + _GUTTER
+    left = right - columns * (_COLUMN_WIDTH + _GUTTER) if language == "ja" else 0.0
     if not letter.joint_issuers:
         if letter.layout >= 7:  # Move the block left until the name fits on one line.
             name_width = get_serif_family(language, bold=True).width(name) * SIZE / 1000

@@ -103,6 +103,14 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "ja": "証明書を信頼できないと表示されたときは、"
         "証明書のフィンガープリントを、当団体から直接入手したものと照合してください。",
     },
+    "check_pdf": {
+        "en": "The first {size:,} bytes of the file are the PDF that the signatories approved, unchanged."
+        " The command below prints its hash.",
+        "ja": "ファイルの先頭{size:,}バイトは、賛同する者が承認したPDFそのものです。"
+        "そのハッシュ値は、下表のコマンドで確認できます。",
+    },
+    "pdf_hash": {"en": "Hash of the approved PDF", "ja": "承認されたPDFのハッシュ値"},
+    "pdf_command": {"en": "Command to check it", "ja": "確認用コマンド"},
     "rehearsal": {
         "en": "This is a rehearsal. Nobody has approved or sent it; this page shows what a real {document}"
         " would say.",
@@ -259,6 +267,8 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
     yield _join_sentences(language, *seal_keys, association=name, document=letter.noun), 0
     check_keys = ("check", "check_reader", "check_self_made" if is_self_made else None)
     yield _join_sentences(language, *check_keys, document=letter.noun), 0
+    if pdf := record.get("pdf"):
+        yield _label("check_pdf", language, size=pdf["size"]), 0
 
 
 def _describe_certificate(letter: LayoutContext, language: str) -> str:
@@ -278,6 +288,8 @@ def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
         name = format_person_name(letter, str(letter.get_localized(signature["names"], language)), language)
         officer = f"{name}   {_format_time(letter, signature['at'], language)}"
         fields.append(("signed", f"{officer}\n{signature['digest']}"))
+    if pdf := record.get("pdf"):
+        fields += [("pdf_hash", pdf["file"]), ("pdf_command", f"head -c {pdf['size']} FILE.pdf | sha256sum")]
     fields += [
         ("text_hash", record["revision"]["digest"]),
         ("schedule_hash", (record["schedule"] or {}).get("digest")),
