@@ -339,7 +339,9 @@ def render_preview(
     """Render the addressee edition of an unsent letter as a draft PDF, with only its joint issuers."""
     record = db.read(_build_preview_record, act, letter_id=letter_id, signers=signers, rule=rule, house=house)
     projection, schedule = editions.project_record(record, records.EditionKind.addressee, [])
-    return render_letter_pdf(projection, schedule, images.load_record_images(projection, house.files.get))
+    return render_letter_pdf(
+        projection, schedule, images.load_record_images(projection, house.files.get), house.files.get
+    )
 
 
 def _build_preview_record(
