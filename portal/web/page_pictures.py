@@ -83,7 +83,8 @@ def _render_batch(digest: str, load_bytes: Callable[[], bytes], batch: range, wi
         # The request that held the lock may have rendered the same batch.
         if (pictures := _find_cached(digest, batch, width)) is None:
             _evict_batches()
-            pictures = render_pages(load_bytes(), batch, width=width)
+            data = load_bytes()
+            pictures = render_pages(data, batch, width=width) if data.startswith(b"%PDF") else []
             _cache[digest, batch, width] = (time.monotonic() + _CACHE_SECONDS, pictures)
         return pictures
 

@@ -17,7 +17,7 @@ from portal.correspondence.escalation import press
 from portal.correspondence.public_schedule import PublicSchedule, load_public_schedule
 from portal.correspondence.views.base import bp, form_time_to_utc
 from portal.correspondence.views.deliveries import get_letter_deliveries
-from portal.drafting.text.document import Document, document_from_json, list_body_images
+from portal.drafting.text.document import Document, document_from_json
 from portal.drafting.views.letters import send_image
 from portal.letters import embargo, press_text
 from portal.letters import service as letters
@@ -30,6 +30,7 @@ from portal.web.components import tables
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form, FormRedisplay, submit_form
 from portal.web.installation import current_installation
+from portal.web.page_pictures import send_thumbnail
 from portal.web.responses import flash_and_redirect, make_download_response
 from portal.works.service import KIND_LABELS
 
@@ -105,12 +106,9 @@ def signatory_logo(reference: str) -> ResponseReturnValue:
 
 @public(bp, "/letters/<reference>/image")
 def letter_image(reference: str) -> ResponseReturnValue:
-    """Return the image with the file digest ``of``, if it is in the body of the published letter."""
-    digest, document = (
-        request.args.get("of", ""),
-        document_from_json(_get_published_letter(reference).projection),
-    )
-    if all(image.file != digest for text in document.sections.values() for image in list_body_images(text)):
+    """Return the image or finished PDF with the file digest ``of``, if the published letter shows it."""
+    digest = request.args.get("of", "")
+    if not document_from_json(_get_published_letter(reference).projection).shows_file(digest):
         raise NotFound
     return send_image(digest)
 
@@ -126,9 +124,11 @@ def letter_works(reference: str) -> ResponseReturnValue:
 
 @public(bp, "/letters/<reference>/letter.public.pdf")
 def letter_pdf(reference: str) -> ResponseReturnValue:
-    """Download the sealed PDF of a published letter's public edition."""
-    data = current_installation().files.get(_get_published_letter(reference).edition.file_digest)
-    return make_download_response(data, f"{reference}.public.pdf", "application/pdf")
+    """Download the sealed PDF of a published letter's public edition, or its ``thumbnail``."""
+    digest, files = _get_published_letter(reference).edition.file_digest, current_installation().files
+    if "thumbnail" in request.args:
+        return send_thumbnail(digest, lambda: files.get(digest))
+    return make_download_response(files.get(digest), f"{reference}.public.pdf", "application/pdf")
 
 
 @public(bp, "/letters/<reference>/press")

@@ -198,6 +198,12 @@ class Document:
         """Return the headings by section id. The subject stands for the text before the first heading."""
         return {section.id: section.heading or self.subject[language] for section in self.sections[language]}
 
+    def shows_file(self, file: str) -> bool:
+        """Return True if *file* is the digest of the finished PDF or of an image in the body."""
+        if self.pdf:
+            return self.pdf.file == file
+        return any(image.file == file for text in self.sections.values() for image in list_body_images(text))
+
     def iter_blocks(self, language: str) -> Iterator[Block]:
         """Yield the blocks of one language, in order."""
         return (block for section in self.sections[language] for block in section.blocks)

@@ -30,7 +30,8 @@ from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation, current_settings
 from portal.web.jinja.filters import get_date_style
-from portal.web.responses import flash_and_redirect
+from portal.web.page_pictures import send_page_picture
+from portal.web.responses import flash_and_redirect, make_download_response
 from portal.web.submissions.resume import resumes_draft
 
 _BRIEF_MARK: Final = re.compile(rf"(?m)^\W?format\s*=\s*[\"']{re.escape(FORMAT)}")
@@ -86,8 +87,16 @@ def read(revision_id: str) -> ResponseReturnValue:
 
 
 def send_image(file: str) -> Response:
-    """Respond with the body image that has the digest *file*. The caller must check access."""
-    data = current_installation().files.get(file)
+    """Respond with the body image or finished PDF that has the digest *file*, or with a ``page`` of the PDF.
+
+    The caller must check access.
+    """
+    files = current_installation().files
+    if "page" in request.args:
+        return send_page_picture(file, lambda: files.get(file))
+    data = files.get(file)
+    if data.startswith(b"%PDF"):
+        return make_download_response(data, "letter.unsealed.pdf", "application/pdf")
     return Response(data, mimetype="image/png" if data.startswith(b"\x89PNG") else "image/jpeg")
 
 

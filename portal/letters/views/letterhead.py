@@ -14,11 +14,13 @@ from wtforms.validators import Optional
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.digest import digest_bytes
+from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.letters import letterhead
+from portal.letters.issuance.preview import render_signer_preview
+from portal.letters.issuance.sample import build_sample_letter
 from portal.letters.views.base import bp
 from portal.lib.pdf.image_resize import resize_to_preview
 from portal.members import service as members
@@ -28,6 +30,7 @@ from portal.web.access import public, route
 from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.installation import current_installation
+from portal.web.page_pictures import send_page_picture
 from portal.web.responses import flash_and_redirect
 
 _IMAGE_NAMES: Final = ("banner", "logo", "stamp")
@@ -94,8 +97,16 @@ def head() -> ResponseReturnValue:
 
 @route(bp, "/association/letterhead.png", Permission.member_read)
 def head_picture() -> ResponseReturnValue:
-    """Return a PNG preview of the letterhead images."""
-    data = db.read(letterhead.render_letterhead_preview, current_actor(), files=current_installation().files)
+    """Return a PNG preview of the letterhead images or, with ``page``, a sample letter as it will print."""
+    act, installation = current_actor(), current_installation()
+    if "page" in request.args:
+        terms, document = db.fetch(build_sample_letter)
+        zone = db.fetch(members.get_time_zone, installation.settings)
+        return send_page_picture(
+            digest_of([terms.frame, document.digest, f"{act.at:%F %H}"]),
+            lambda: render_signer_preview(terms, document, act.at, installation, zone),
+        )
+    data = db.read(letterhead.render_letterhead_preview, act, files=installation.files)
     return Response(data, mimetype="image/png")
 
 

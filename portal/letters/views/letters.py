@@ -45,6 +45,7 @@ from portal.web.context import current_actor
 from portal.web.form_errors import collect_form_errors
 from portal.web.forms import Form, StepUpForm
 from portal.web.installation import current_installation
+from portal.web.page_pictures import send_thumbnail
 from portal.web.responses import flash_and_redirect
 
 
@@ -294,12 +295,14 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
     """Download an edition's ``letter.pdf``, ``record.json``, ``schedule.csv`` or ``proof``.
 
     ``schedule.xlsx`` is an unsealed copy of the schedule. ``archival.pdf`` and ``archival.proof`` refer to
-    the edition's latest archival copy.
+    the edition's latest archival copy. ``letter.pdf?thumbnail`` is a picture of the first page.
     """
     view, projection = db.read(service.get_edition, current_actor(), issue_id=issue_id, name=edition)
     reference, files = projection["reference"], current_installation().files
     stem = f"{reference}.{edition}"
     match kind:
+        case "letter.pdf" if "thumbnail" in request.args:
+            return send_thumbnail(view.file_digest, lambda: files.get(view.file_digest))
         case "letter.pdf":
             return send_download(files.get(view.file_digest), f"{stem}.pdf")
         case "proof":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import date
+from functools import partial
 from typing import Any
 from zoneinfo import ZoneInfo
 
@@ -52,6 +53,7 @@ from portal.web.form_errors import to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
 from portal.web.mail_notices import describe_sending
+from portal.web.page_pictures import send_page_picture
 from portal.web.responses import flash_and_redirect, make_download_response
 
 
@@ -365,13 +367,17 @@ def _render_review(
 
 @route(bp, "/drafts/<letter_id>/preview.pdf", Permission.round_open)
 def preview(letter_id: str) -> ResponseReturnValue:
-    """Download the unsent letter as a draft PDF. It is rendered with the default threshold."""
+    """Download the unsent letter as a draft PDF with the default threshold, or show one ``page`` of it."""
     act = current_actor()
     signers = db.read(service.list_signers, act, letter_id=letter_id)
+    render = partial(service.render_preview, act, letter_id=letter_id, signers=signers, rule="2/3", house=current_installation())
     try:
-        pdf = service.render_preview(
-            act, letter_id=letter_id, signers=signers, rule="2/3", house=current_installation()
-        )
+        if "page" in request.args:
+            digest = db.read(service.build_review, act, letter_id=letter_id, signers=signers).digest
+            # A draft states the minute in which it was made.
+            return send_page_picture(f"{letter_id} {digest} {act.at:%F %R}", render)
+        return make_download_response(render(), "draft.pdf", "application/pdf")
     except ValidationError:
         return _redirect_to_errors(act, letter_id)
-    return make_download_response(pdf, "draft.pdf", "application/pdf")
+    except ValueError as error:
+        raise Conflict(msg("This draft cannot be printed yet. Fix the errors shown on Review.")) from error

@@ -18,7 +18,6 @@ from wtforms.validators import InputRequired
 
 from portal import db
 from portal.core.errors import FieldError, NotFound, PortalError, StaleDataError
-from portal.drafting.text.document import list_body_images
 from portal.drafting.views.letters import send_image
 from portal.identity.views.security import hide_url_from_referrer
 from portal.members.service import MAX_LOGO_BYTES
@@ -166,10 +165,9 @@ def _render_code(
 @public(bp, "/sign-on/<token>/image")
 @_hide_token_url
 def sign_on_image(token: str) -> ResponseReturnValue:
-    """Return the image whose digest is the query parameter ``of``, if it is in the linked letter."""
-    texts = db.read(requests.load_page, current_actor(), token=token).document.sections.values()
+    """Return the image or finished PDF with the file digest ``of``, if the linked letter shows it."""
     file_digest = request.args.get("of", "")
-    if all(image.file != file_digest for sections in texts for image in list_body_images(sections)):
+    if not db.read(requests.load_page, current_actor(), token=token).document.shows_file(file_digest):
         raise NotFound
     return send_image(file_digest)
 

@@ -123,7 +123,7 @@ def build_frame(
         "format": FORMAT,
         "layout": layouts.CURRENT,
         **assurance,
-        "association": _describe_association(session),
+        "association": describe_association(session),
         "addressee": _describe_addressee(campaign.addressee, letter.brief),
         "delivery": dict(letter.brief.get("delivery") or {}),
         **({} if campaign.collects_works else {"schedule": False}),
@@ -141,7 +141,8 @@ def build_frame(
     }
 
 
-def _describe_association(session: Session) -> dict[str, Any]:
+def describe_association(session: Session) -> dict[str, Any]:
+    """Return the current name, address and letterhead, as a frame holds them."""
     association = members.get_association(session)
     return {
         "names": dict(association.names),

@@ -1,0 +1,43 @@
+"""A sample letter that shows how the current letterhead prints."""
+
+from __future__ import annotations
+
+from sqlalchemy.orm import Session
+
+from portal.core.i18n.messages import msg
+from portal.drafting.text.document import Block, BlockKind, Document, Section
+from portal.letters.issuance.approval import DraftTerms
+from portal.members import service as members
+from portal.members.registry.paper import get_paper
+from portal.signoffs.rounds.frame import build_consent_texts, describe_association
+
+
+def build_sample_letter(session: Session) -> tuple[DraftTerms, Document]:
+    """Return the terms and text of a sample in the association's language. No access check."""
+    association = members.get_association(session)
+    language = association.language
+    block = Block("text", BlockKind.paragraph, msg("The text of your letter goes here.").render(language))
+    document = Document(
+        languages=(language,),
+        prevails=language,
+        subject={language: msg("Sample letter").render(language)},
+        sections={language: (Section("body", "", (block,)),)},
+    )
+    frame = {
+        "association": describe_association(session),
+        "addressee": {"names": {language: msg("Recipient").render(language)}, "office": None, "person": None, "address": {}},
+        "delivery": {},
+        "order": str(association.order_rule),
+        "paper": get_paper(session),
+    }
+    terms = DraftTerms(
+        campaign_id="",
+        revision_id="",
+        revision_number=1,
+        revision_digest=document.digest,
+        subject=document.subject,
+        frame=frame,
+        consent_texts=build_consent_texts(frame),
+        deadline=None,
+    )
+    return terms, document
