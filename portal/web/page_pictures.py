@@ -38,7 +38,7 @@ def send_page_picture(digest: str, load_bytes: Callable[[], bytes], number: int 
     """Respond with page *number*, by default the query parameter ``page``, as WebP.
 
     The caller must check access, and hold no transaction. *digest* identifies the PDF that *load_bytes*
-    returns on a cache miss. The status is 204 after the last page, and 503 while the renderer is busy.
+    returns on a cache miss. The status is 204 after the last page, and 429 while the renderer is busy.
     """
     number = get_int_parameter("page", 0) if number is None else number
     if not 1 <= number <= _LAST_PAGE:
@@ -61,7 +61,7 @@ def _send_picture(
         return Response(status=304, headers=headers)
     if (pictures := _find_cached(digest, batch, width)) is None:
         if not _admission.acquire(blocking=False):
-            return Response(status=503, headers={"Retry-After": "1"})
+            return Response(status=429, headers={"Retry-After": "1"})
         try:
             pictures = _render_batch(digest, load_bytes, batch, width)
         except UnusablePdfError as error:

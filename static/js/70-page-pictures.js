@@ -17,10 +17,10 @@ async function recoverPicture(picture) {
   const attempts = Number(picture.dataset.attempts ?? 0) + 1;
   picture.dataset.attempts = attempts;
   // An image's error event does not give the status.
-  const { status } = await fetch(picture.src, { method: "HEAD" }).catch(() => ({ status: 503 }));
+  const { status } = await fetch(picture.src, { method: "HEAD" }).catch(() => ({ status: 429 }));
   if (status === 204) {
     picture.remove();
-  } else if ([200, 503].includes(status) && attempts < MAX_PICTURE_ATTEMPTS) {
+  } else if ([200, 429].includes(status) && attempts < MAX_PICTURE_ATTEMPTS) {
     setTimeout(() => picture.setAttribute("src", picture.src), attempts * 500);
   } else {
     picture.closest(".pdf-letter")?.querySelector("details")?.setAttribute("open", "");

@@ -28,6 +28,7 @@ from tests.browser.site import Site, Visitor
 from tests.support.tiers import SOAK
 
 _SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")
+_PAGE_PICTURE = re.compile(r"(\.pdf|\.png|/image)\?(.*&)?(page=|thumbnail)")
 _VOID = {"area", "base", "br", "col", "hr", "img", "input", "link", "meta", "source", "track", "wbr"}
 _STRUCTURAL_ATTRIBUTES = (
     "class",
@@ -222,6 +223,8 @@ class Listener:
             self.load.policies[response.url] = response.headers.get("content-security-policy", "")
 
     def _record_url(self, event: dict) -> None:
+        if _PAGE_PICTURE.search(event["response"]["url"]):
+            return  # Loaded lazily, after the page is usable.
         self._addresses[event["requestId"]] = event["response"]["url"]
 
     def _finished(self, event: dict) -> None:

@@ -25,7 +25,12 @@ def build_sample_letter(session: Session) -> tuple[DraftTerms, Document]:
     )
     frame = {
         "association": describe_association(session),
-        "addressee": {"names": {language: msg("Recipient").render(language)}, "office": None, "person": None, "address": {}},
+        "addressee": {
+            "names": {language: msg("Recipient").render(language)},
+            "office": None,
+            "person": None,
+            "address": {},
+        },
         "delivery": {},
         "order": str(association.order_rule),
         "paper": get_paper(session),

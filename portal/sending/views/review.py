@@ -370,7 +370,14 @@ def preview(letter_id: str) -> ResponseReturnValue:
     """Download the unsent letter as a draft PDF with the default threshold, or show one ``page`` of it."""
     act = current_actor()
     signers = db.read(service.list_signers, act, letter_id=letter_id)
-    render = partial(service.render_preview, act, letter_id=letter_id, signers=signers, rule="2/3", house=current_installation())
+    render = partial(
+        service.render_preview,
+        act,
+        letter_id=letter_id,
+        signers=signers,
+        rule="2/3",
+        house=current_installation(),
+    )
     try:
         if "page" in request.args:
             digest = db.read(service.build_review, act, letter_id=letter_id, signers=signers).digest
