@@ -1,4 +1,4 @@
-"""Decide who may see an image in the body of a letter: any user who may read a letter that shows it."""
+"""Decide who may see a body image or finished PDF: any user who may read a letter that shows it."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns.service import has_joined
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
+from portal.drafting.finished_pdf import is_stored_pdf
 from portal.drafting.images import find_letters_with_image, find_stored_image
 from portal.drafting.service import load_letter, may_read_letter
 from portal.signoffs.answers.participation import list_own_stages
@@ -15,10 +16,10 @@ from portal.signoffs.models import RollEntry, Round
 
 
 def can_read_image(session: Session, act: Actor, *, file: str) -> bool:
-    """Return True if *file* is a body image that the actor may see. Only staff see those of drafts."""
+    """Return True if the actor may see the image or PDF *file*. Only staff see those of drafts."""
     require_permission(act, Permission.round_read)
     if act.is_staff:
-        return find_stored_image(session, file) is not None
+        return find_stored_image(session, file) is not None or is_stored_pdf(session, file)
     return any(
         _can_read_letter(session, act, letter_id, campaign_id)
         for letter_id, campaign_id in find_letters_with_image(session, file).items()
