@@ -20,7 +20,7 @@ _ALLOWED_KEYS: Final = {
     "page": "/Type /Parent /Resources /Contents /MediaBox /CropBox /Rotate /UserUnit /Group /Annots "
     "/StructParents /Tabs",
     "link": "/Type /Subtype /Rect /QuadPoints /A /Dest /StructParent",
-    "bookmark": "/Title /Parent /Prev /Next /First /Last /Count /A /Dest /C /F",
+    "bookmark": "/Type /Title /Parent /Prev /Next /First /Last /Count /A /Dest /C /F",
     "xobject": "/Type /Subtype /Length /Filter /DecodeParms /StructParent /StructParents /BBox /Matrix "
     "/Resources /Group /Width /Height /ColorSpace /BitsPerComponent /Intent /ImageMask /Mask /Decode "
     "/Interpolate /SMask /SMaskInData /Matte",
@@ -54,10 +54,9 @@ def clean_document(pdf: Any) -> bytes:
     if "/OCProperties" in pdf.Root:
         resolve_layers(pdf)
     pdf.remove_unreferenced_resources()
-    for key, node in _walk(pdf.Root.get("/Outlines")):
-        if key in {"/First", "/Last", "/Next", "/Prev", "/Parent"} and "/Title" in node:
-            _clean_target(pdf, node)
-            _restrict(node, "bookmark")
+    for _, bookmark in _walk(pdf.Root.get("/Outlines"), only=("/First", "/Last", "/Next", "/Prev")):
+        _clean_target(pdf, bookmark)
+        _restrict(bookmark, "bookmark")
     pages = [page.obj for page in pdf.pages]  # pikepdf has copied inherited attributes to each page.
     pdf.Root.Pages = pdf.make_indirect(Dictionary(Type=Name.Pages, Kids=pages, Count=len(pages)))
     for page in pages:
@@ -155,8 +154,11 @@ def _restrict(node: Any, kind: str) -> None:
         del node[key]
 
 
-def _walk(root: Any) -> Iterator[tuple[str, Any]]:
-    """Yield each dictionary and stream under *root* once, with its key. Deleted entries are not followed."""
+def _walk(root: Any, only: tuple[str, ...] = ()) -> Iterator[tuple[str, Any]]:
+    """Yield each dictionary and stream under *root* once, with its key.
+
+    Entries that the caller deletes are not followed. *only* limits the keys to follow.
+    """
     pending, seen = [("", root)], set()
     while pending:
         key, node = pending.pop()
@@ -167,4 +169,4 @@ def _walk(root: Any) -> Iterator[tuple[str, Any]]:
             pending += [(key, item) for item in as_list(node)]
         else:
             yield key, node
-            pending += node.items()
+            pending += [(name, value) for name, value in node.items() if name in only or not only]

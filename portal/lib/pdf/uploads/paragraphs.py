@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import math
 import re
 import unicodedata
 from itertools import pairwise
+from statistics import mode
 from typing import Final, NamedTuple
 
 import pypdfium2 as pdfium
@@ -32,13 +34,13 @@ def extract_paragraphs(page: pdfium.PdfPage) -> list[str]:
 
     A paragraph ends at two of three signs: a short line, the end of a sentence, and extra space.
     """
-    text_page = page.get_textpage()
+    text_page = _load_upright_text(page)
     codes = (pdfium.raw.FPDFText_GetUnicode(text_page.raw, index) for index in range(text_page.count_chars()))
     text = "".join(chr(min(code, 0x10FFFF)) for code in codes)
     lines = [_measure_line(text_page, match) for match in _LINE.finditer(text)]
     longest = max((line.length for line in lines), default=0)
     pitches = [abs(line.offset - following.offset) for line, following in pairwise(lines)] + [0]
-    usual_pitch = sorted(pitches)[len(pitches) // 2]
+    usual_pitch = sorted(pitches)[len(pitches) // 3]  # The median is a gap if most paragraphs are short.
     paragraphs: list[list[str]] = [[]]
     for line, pitch in zip(lines, pitches, strict=False):
         paragraphs[-1].append(line.text)
@@ -46,6 +48,15 @@ def extract_paragraphs(page: pdfium.PdfPage) -> list[str]:
         if (line.length < 0.8 * longest) + bool(_SENTENCE_END.search(line.text)) + has_gap >= 2:
             paragraphs.append([])
     return list(filter(None, map(_join_lines, paragraphs)))
+
+
+def _load_upright_text(page: pdfium.PdfPage) -> pdfium.PdfTextPage:
+    """Rotate *page* so that most of its text is upright. PDFium would put sideways lines in reverse order."""
+    text_page = page.get_textpage()
+    sample = range(0, text_page.count_chars(), 7)
+    angle = mode([pdfium.raw.FPDFText_GetCharAngle(text_page.raw, index) for index in sample] or [0])
+    page.set_rotation(round(-math.degrees(angle) / 90) % 4 * 90)
+    return page.get_textpage()
 
 
 def _measure_line(text_page: pdfium.PdfTextPage, match: re.Match[str]) -> _Line:
@@ -57,7 +68,8 @@ def _measure_line(text_page: pdfium.PdfTextPage, match: re.Match[str]) -> _Line:
 
 
 def _join_lines(lines: list[str]) -> str:
-    text = " ".join(lines).encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+    text = "".join(line if re.match(r"\S[-–—/]", line[-2:]) else f"{line} " for line in lines)
+    text = text.encode("utf-16", "surrogatepass").decode("utf-16", "replace")  # Join surrogate pairs.
     text = re.sub("[\x02\xad] (?=[a-zß-ÿ])", "", text).replace("\x02 ", "-")
     text = _PRESENTATION_FORMS.sub(lambda match: unicodedata.normalize("NFKC", match[0]), text)
     text = "".join(char for char in text.translate(_RADICALS) if char.isprintable() or char.isspace())

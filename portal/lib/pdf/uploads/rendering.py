@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import pypdfium2 as pdfium
 from PIL import ImageChops, ImageFilter
+from pypdfium2 import raw
 
 _MAX_IMAGE_BYTES: Final = 290_000
 _COMPARISON_WIDTH: Final = 800
@@ -23,11 +24,22 @@ def open_document(data: bytes) -> pdfium.PdfDocument:
 
 def draw_fields(document: pdfium.PdfDocument) -> bytes:
     """Return the file with the field appearances that it leaves to the viewer. qpdf draws only Latin ones."""
-    for page in document:
-        page.close()  # Loading the page has generated them.
+    for page in document:  # Loading a page generates them.
+        _hide_blank_fields(page)
+        page.close()
     output = io.BytesIO()
-    document.save(output, flags=pdfium.raw.FPDF_REMOVE_SECURITY)
+    document.save(output, flags=raw.FPDF_REMOVE_SECURITY)
     return output.getvalue()
+
+
+def _hide_blank_fields(page: pdfium.PdfPage) -> None:
+    """Stop PDFium from outlining unticked boxes that have no appearance, which would count as a change."""
+    for index in range(raw.FPDFPage_GetAnnotCount(page)):
+        annotation = raw.FPDFPage_GetAnnot(page, index)
+        size = raw.FPDFAnnot_GetAP(annotation, raw.FPDF_ANNOT_APPEARANCEMODE_NORMAL, None, 0)
+        if raw.FPDFAnnot_GetSubtype(annotation) == raw.FPDF_ANNOT_WIDGET and size <= 2:  # Only a terminator.
+            raw.FPDFAnnot_SetFlags(annotation, raw.FPDF_ANNOT_FLAG_HIDDEN)
+        raw.FPDFPage_CloseAnnot(annotation)
 
 
 def render_webp(page: pdfium.PdfPage, width: int) -> bytes:
@@ -57,5 +69,5 @@ def looks_different(before: pdfium.PdfPage, after: pdfium.PdfPage) -> bool:
 def _render(page: pdfium.PdfPage, width: float) -> Any:
     """Return a Pillow image that fits *width* by twice *width* pixels."""
     scale = (width - 0.01) / max(page.get_width(), page.get_height() / 2)  # The size is rounded up.
-    # Fields are still drawn as annotations, but without a viewer's decorations.
-    return page.render(scale=scale, may_draw_forms=False).to_pil()
+    # Without an alpha channel, PDFium would antialias fields for an LCD, unlike their flattened copies.
+    return page.render(scale=scale, force_bitmap_format=raw.FPDFBitmap_BGRA).to_pil().convert("RGB")

@@ -1,0 +1,213 @@
+"""Cleaning, rendering and reading uploaded PDFs. Cases share a file, because each call starts a process."""
+
+import io
+import random
+
+import pikepdf
+import pytest
+from pikepdf import Dictionary, Name
+from PIL import Image
+
+from portal.lib.pdf.uploads import service
+from portal.lib.pdf.uploads.service import UnusablePdfError, clean_pdf, count_pages, render_pages
+from tests.support.pdf_files import build_pdf, make_pdf, save_pdf
+
+SCRIPT = {"/S": Name.JavaScript, "/JS": "SECRET script"}
+
+
+def annotate(pdf, index, subtype, rect=(72, 600, 272, 620), **entries):
+    annotation = pdf.make_indirect(Dictionary(Type=Name.Annot, Subtype=subtype, Rect=rect, F=4, **entries))
+    pdf.pages[index].Annots = [*pdf.pages[index].get("/Annots", []), annotation]
+    return annotation
+
+
+def show(text, y=5):
+    return f" BT /Latin 11 Tf 5 {y} Td ({text}) Tj ET "
+
+
+def make_form(pdf, content, **entries):
+    resources = Dictionary(Font=pdf.pages[0].Resources.Font)
+    return pdf.make_stream(
+        content.encode(), Subtype=Name.Form, BBox=[0, 0, 200, 20], Resources=resources, **entries
+    )
+
+
+def add_scan(pdf, image, **options):
+    output = io.BytesIO()
+    image.save(output, "JPEG", **options)
+    scan = pdf.make_stream(output.getvalue() + b"SECRET trailer", Subtype=Name.Image, Filter=Name.DCTDecode)
+    scan.Width, scan.Height, scan.BitsPerComponent, scan.ColorSpace = *image.size, 8, Name.DeviceGray
+    pdf.pages[0].Resources.XObject = Dictionary(Scan=scan)
+    pdf.pages[0].contents_add(b"q 595 0 0 842 0 0 cm /Scan Do Q")
+    return scan
+
+
+def decompress(data):
+    return save_pdf(pikepdf.open(io.BytesIO(data)), qdf=True)
+
+
+def test_hidden_data_is_removed_without_changing_the_pages():
+    pdf = build_pdf("Dear Sir", "")
+    page, private = pdf.pages[0].obj, pdf.make_stream(b"SECRET metadata")
+    pdf.docinfo.Author = "SECRET author"
+    pdf.attachments["SECRET.txt"] = b"SECRET attachment"
+    scan = add_scan(pdf, Image.linear_gradient("L"), exif=b"Exif\0\0SECRET camera", comment="SECRET comment")
+    pdf.Root.Metadata = page.Thumb = page.Resources.Font.Latin.Metadata = scan.Alternates = private
+    pdf.Root.OpenAction, page.AA = SCRIPT, Dictionary(O=SCRIPT)
+    page.Resources.XObject.Unused = make_form(pdf, show("SECRET unused"))
+    comment = annotate(pdf, 0, Name.Text, Contents="SECRET note", AP=Dictionary(N=make_form(pdf, "")))
+    deleted = pdf.pages[1].obj
+    deleted.Contents = pdf.make_stream(show("SECRET page").encode())
+    del pdf.pages[1]
+    tag = Dictionary(S=Name.Annot, Pg=deleted, K=Dictionary(Type=Name.OBJR, Obj=comment), AF=[private])
+    pdf.Root.StructTreeRoot = Dictionary(K=[tag])
+
+    cleaned = clean_pdf(save_pdf(pdf, encryption=pikepdf.Encryption(owner="owner", user="")))
+
+    assert b"SECRET" not in decompress(cleaned.data)
+    assert b"/Encrypt" not in cleaned.data
+    assert b"/StructTreeRoot" in cleaned.data
+    assert (cleaned.texts, cleaned.changed_pages, cleaned.had_signature) == ((("Dear Sir",),), (), False)
+
+
+def test_only_ordinary_links_and_bookmarks_keep_their_targets():
+    pdf = build_pdf("One", "Two")
+    pdf.Root.Names = Dictionary(Dests=Dictionary(Names=["end", [pdf.pages[1].obj, Name.Fit]]))
+    for action in (
+        Dictionary(S=Name.URI, URI="https://aoba.example/", Next=SCRIPT),
+        Dictionary(S=Name.GoTo, D="end"),
+        Dictionary(S=Name.URI, URI="file:///SECRET"),
+        Dictionary(S=Name.Launch, F="SECRET"),
+    ):
+        annotate(pdf, 0, Name.Link, A=action, T="SECRET author")
+    untitled = pdf.make_indirect(Dictionary(A=Dictionary(S=Name.Launch, F="SECRET")))
+    pdf.Root.Outlines = Dictionary(
+        First=pdf.make_indirect(Dictionary(Title="End", Dest="end", Next=untitled))
+    )
+
+    data = clean_pdf(save_pdf(pdf)).data
+
+    cleaned = pikepdf.open(io.BytesIO(data))
+    web, internal = cleaned.pages[0].Annots
+    assert web.A.URI == "https://aoba.example/"
+    assert internal.Dest[0] == cleaned.Root.Outlines.First.Dest[0] == cleaned.pages[1].obj
+    assert b"SECRET" not in data
+
+
+def test_uncovered_word_and_unapplied_redaction_are_reported():
+    pdf = build_pdf("Same", "it", "Marked")
+    annotate(pdf, 1, Name.Square, (70, 765, 80, 782), AP=Dictionary(N=make_form(pdf, "1 g 0 0 200 20 re f")))
+    annotate(pdf, 2, Name.Redact)
+
+    assert clean_pdf(save_pdf(pdf)).changed_pages == (2, 3)
+
+
+@pytest.mark.parametrize("need_appearances", [True, False])
+def test_fields_and_signatures_are_flattened(need_appearances):
+    pdf = build_pdf("", "", "", "")
+    appearance = Dictionary(N=make_form(pdf, show("Signed by Aya")))
+    fields = [
+        annotate(pdf, 0, Name.Widget, FT=Name.Tx, T="a", V="Aoba Books", DA="/Latin 11 Tf"),
+        annotate(pdf, 1, Name.Widget, FT=Name.Tx, T="b", V="青葉出版", DA="/Japanese 11 Tf"),
+        annotate(pdf, 2, Name.Widget, FT=Name.Tx, T="c", V="青葉しょぼう", DA="/Latin 11 Tf"),
+        annotate(pdf, 3, Name.Widget, FT=Name.Sig, T="d", V=Dictionary(ByteRange=[0, 1]), AP=appearance),
+        annotate(pdf, 3, Name.Widget, FT=Name.Btn, T="e", AS=Name.Off, AP={"/N": {"/Yes": appearance.N}}),
+    ]
+    fonts = {name: pdf.make_indirect(font) for name, font in pdf.pages[0].Resources.Font.items()}
+    pdf.Root.AcroForm = Dictionary(Fields=fields, DR=Dictionary(Font=fonts), NeedAppearances=need_appearances)
+
+    cleaned = clean_pdf(save_pdf(pdf))
+
+    assert cleaned.texts == (("Aoba Books",), ("青葉出版",), ("青葉しょぼう",), ("Signed by Aya",))
+    assert (cleaned.changed_pages, cleaned.had_signature) == ((), True)
+    assert b"/Widget" not in cleaned.data
+
+
+def test_layers_are_resolved_to_the_default_view():
+    pdf = build_pdf("")
+    on, off = (pdf.make_indirect(Dictionary(Type=Name.OCG, Name="SECRET layer")) for _ in range(2))
+    pdf.Root.OCProperties = Dictionary(OCGs=[on, off], D=Dictionary(OFF=[off]))
+    both = Dictionary(Type=Name.OCMD, OCGs=[on, off], P=Name.AllOn)
+    nested = make_form(pdf, f"/OC /Not BDC {show('SECRET nested')} EMC {show('Form.')}", OC=on)
+    nested.Resources.Properties = Dictionary(Not=Dictionary(Type=Name.OCMD, VE=[Name.Not, on]))
+    page = pdf.pages[0]
+    page.Resources.Properties = Dictionary(On=on, Both=both)
+    page.Resources.XObject = Dictionary(Nested=nested, Off=make_form(pdf, show("SECRET form"), OC=off))
+    page.contents_add(
+        f"/OC /Both BDC 1 0 0 rg 9 9 77 77 re f /OC /On BDC {show('SECRET text')} EMC BT (SECRET) ' ET EMC "
+        f"/OC /On BDC {show('Red.', 500)} EMC /Nested Do /Off Do".encode()
+    )
+
+    cleaned = clean_pdf(save_pdf(pdf))
+
+    assert (cleaned.texts, cleaned.changed_pages) == ((("Red.", "Form."),), ())
+    assert not [trace for trace in (b"SECRET", b"/OC", b"77 77") if trace in decompress(cleaned.data)]
+
+
+def test_text_is_read_in_paragraphs_even_if_cropped_or_damaged():
+    english = "Dear Sir,\n\nWe write for Aoba Pub-\nlishing and for Kitano\nBooks.\nYours faithfully"
+    pdf = build_pdf(english, english, "株式会社青\n葉出版です。", "Cropped", "abcd", "")
+    pdf.pages[1].Rotate = 90
+    pdf.pages[0].contents_add(b"0 -1 1 0 0 600 cm ", prepend=True)
+    pdf.pages[3].CropBox = [0, 0, 100, 100]
+    pdf.pages[4].Resources.Font.Latin.ToUnicode = pdf.make_stream(
+        b"4 beginbfchar <61> <FB01> <62> <0007> <63> <2F47> <64> <2ED8> endbfchar"
+    )
+    paragraphs = ("Dear Sir,", "We write for Aoba Publishing and for Kitano Books.", "Yours faithfully")
+
+    cleaned = clean_pdf(save_pdf(pdf).replace(b"startxref\n", b"startxref\n9"))
+
+    assert cleaned.texts == (
+        paragraphs,
+        paragraphs,
+        ("株式会社青葉出版です。",),
+        ("Cropped",),
+        ("fi日青",),
+        (),
+    )
+
+
+def test_images_are_bounded_and_show_japanese_without_an_embedded_font():
+    pdf = build_pdf("", "青", "葉", "")
+    add_scan(pdf, Image.frombytes("L", (700, 990), random.Random(1).randbytes(700 * 990)))
+    pdf.pages[3].MediaBox, pdf.pages[3].Rotate, pdf.pages[3].UserUnit = [0, 0, 14400, 144], 90, 1000
+
+    scan, first, second, tall = render_pages(save_pdf(pdf), range(9), width=700)
+
+    assert len(scan) < 300_000
+    assert first != second
+    assert [Image.open(io.BytesIO(image)).size for image in (first, tall)] == [(700, 991), (14, 1400)]
+    assert count_pages(save_pdf(pdf)) == 4
+
+
+def with_catalog_entry(key, value):
+    pdf = build_pdf("Please wait")
+    pdf.Root[key] = value
+    return save_pdf(pdf)
+
+
+@pytest.mark.parametrize(
+    ("build", "message"),
+    [
+        (lambda: bytes(service.MAX_PDF_BYTES + 1), "larger than 20 MB"),
+        (lambda: make_pdf(*[""] * 101), "more than 100 pages"),
+        (lambda: make_pdf("Text")[:200], "damaged"),
+        (lambda: save_pdf(build_pdf(""), encryption=pikepdf.Encryption(owner="a", user="b")), "password"),
+        (lambda: with_catalog_entry("/Collection", Dictionary()), "portfolio"),
+        (lambda: with_catalog_entry("/NeedsRendering", True), "dynamic form"),
+    ],
+)
+def test_unusable_file_is_rejected(build, message):
+    with pytest.raises(UnusablePdfError, match=message):
+        clean_pdf(build())
+
+
+@pytest.mark.parametrize(
+    ("limit", "message"),
+    [("_MAX_CHARACTERS", "too much text"), ("_CPU_SECONDS", "too complex"), ("_TIMEOUT", "too complex")],
+)
+def test_file_over_a_processing_limit_is_rejected(monkeypatch, limit, message):
+    monkeypatch.setattr(service, limit, 0)
+
+    with pytest.raises(UnusablePdfError, match=message):
+        clean_pdf(make_pdf("Text"))
