@@ -2,7 +2,7 @@
 const MAX_PICTURE_ATTEMPTS = 10;
 
 function appendNextPage(picture) {
-  if (!picture.dataset.nextAlt || picture.nextElementSibling) return;
+  if (picture.nextElementSibling) return;
   const url = new URL(picture.src);
   const number = Number(url.searchParams.get("page")) + 1;
   url.searchParams.set("page", number);
@@ -12,6 +12,11 @@ function appendNextPage(picture) {
   next.alt = picture.dataset.nextAlt.replace("#", number);
   picture.after(next);
 }
+
+// Browsers load lazy images several screens ahead, which would render pages that nobody looks at.
+const previewObserver = new IntersectionObserver((entries) => {
+  for (const entry of entries) if (entry.isIntersecting) appendNextPage(entry.target);
+});
 
 async function recoverPicture(picture) {
   const attempts = Number(picture.dataset.attempts ?? 0) + 1;
@@ -29,8 +34,8 @@ async function recoverPicture(picture) {
 
 function handlePicture(picture) {
   if (!picture.matches?.(".page-picture") || !picture.complete) return;
-  if (picture.naturalWidth) appendNextPage(picture);
-  else recoverPicture(picture);
+  if (!picture.naturalWidth) recoverPicture(picture);
+  else if (picture.dataset.nextAlt) previewObserver.observe(picture);
 }
 
 for (const type of ["load", "error"]) document.addEventListener(type, (event) => handlePicture(event.target), true);
