@@ -262,6 +262,13 @@ def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued
     assert "set out the matter as follows.\n“Old.”\n\nOur request" in draft
 
 
+def test_finished_pdf_is_neither_quoted_nor_reused_in_a_follow_up(issued):
+    letter = {**issued.letter.editions[0].projection, "pdf": {"file": "sha256:0", "size": 1, "pages": 1}}
+    case = documents.EscalationCase(letter, issued.get_addenda(), ())
+    assert documents.build_follow_up_letter(case, LATE).pdf is None
+    assert quote_complaint(letter) == []
+
+
 def test_complaint_is_quoted_without_japanese_courtesies():
     lines = ("時下ますますご清栄のこととお慶び申し上げます。", "「新料金」に反対します。", "記")
     sections = build_sections(Block("", BlockKind.paragraph, line) for line in lines)

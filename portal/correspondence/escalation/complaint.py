@@ -28,6 +28,8 @@ def quote_complaint(letter: Mapping[str, Any]) -> list[LazyMessage]:
     *letter* is the public edition's projection. Each quotation is in its reader's language if the letter is.
     """
     document = document_from_json(letter)
+    if document.pdf:  # Its extracted text starts with the letterhead, and may differ from what is visible.
+        return []
     texts = (_list_paragraphs(document, language) for language in document.languages)
     return [
         msg("“%(text)s”", text=multilingual_message(dict(zip(document.languages, versions, strict=True))))

@@ -279,6 +279,7 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
         original,
         subject={language: title.render(language) for language in original.languages},
         sections={language: build_sections(iter_entries(language)) for language in original.languages},
+        pdf=None,
     )
 
 

@@ -31,6 +31,7 @@ from portal.letters.verification.pdf_reader import SealedPdf
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.seal.pki import to_der
 from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
+from tests.letters.verification import test_finished_pdf as finished
 from tests.letters.world import open_test_installation
 
 
@@ -195,3 +196,14 @@ def test_a_letter_is_issued_only_while_its_seal_is_not_revoked(scenario, ca, tmp
     # Supplying the missing chain later does not invalidate the letter.
     completed = replace(installation, sealer=ca.load(ca.issuing, ca.root))
     assert verification.check_file(path, house=completed).genuine
+
+
+@pytest.mark.integration
+def test_archival_copy_of_a_finished_pdf_rewrites_no_uploaded_page(ca, timestamps, authority):
+    unsealed = finished.render(*finished.project())
+    letter = seal(unsealed, ca.load(), authority)
+    assert SealedPdf(letter).differs_from(unsealed, 1) is None
+    copy = create_archival_pdf(letter, authority=authority).data
+    assert SealedPdf(copy).check_trailing_data(len(letter)) is None
+    assert validate_offline(copy, ca.root, timestamps.root).bottom_line
+    assert copy.count(b"\n%d 0 obj" % finished.FIRST_PAGE) == 1

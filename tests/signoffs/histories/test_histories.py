@@ -37,7 +37,7 @@ def installation(tmp_path, monkeypatch):
     monkeypatch.setattr(
         issuance,
         "render_letter_pdf",
-        lambda projection, schedule, _pictures: repr(projection).encode() + schedule,
+        lambda projection, schedule, *_: repr(projection).encode() + schedule,
     )
     monkeypatch.setattr(issuance, "seal_pdf", lambda pdf, *_, **__: pdf)
     monkeypatch.setattr(readiness, "check_letter_readiness", lambda *_, **__: ())

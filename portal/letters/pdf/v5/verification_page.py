@@ -24,26 +24,36 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "title": {"en": "Authority and verification", "ja": "送付の権限及び真正性の確認"},
     "statement_title": {"en": "Authority and verification", "ja": "発表の権限及び真正性の確認"},
     "approval": {
-        "en": "Each member joining in this {document} approved the text. Any later changes are limited to"
-        " editorial corrections that the member allowed in advance and to which it did not object. A member"
-        " may choose not to be named, but is counted in every edition.",
-        "ja": "賛同会員は、いずれも本書の文面を承認しています。"
-        "承認後の変更は、当該会員があらかじめ許容し、かつ、"
-        "異議を述べなかった字句の修正に限られます。名称の掲載を希望しない会員も、"
-        "全ての版で賛同会員の数に含めています。",
+        "en": "Each member joining in this {document} approved the text.",
+        "ja": "賛同会員は、いずれも本書の文面を承認しています。",
+    },
+    "corrections": {
+        "en": "Any later changes are limited to editorial corrections that the member allowed in advance and"
+        " to which it did not object.",
+        "ja": "承認後の変更は、当該会員があらかじめ許容し、かつ、異議を述べなかった字句の修正に限られます。",
+    },
+    "naming": {
+        "en": "A member may choose not to be named, but is counted in every edition.",
+        "ja": "名称の掲載を希望しない会員も、全ての版で賛同会員の数に含めています。",
     },
     "mandate": {
         "en": "Each member gave us its authority in these terms:",
         "ja": "各賛同会員は、次の文言により当団体に権限を与えています。",
     },
     "all_approval": {
-        "en": "Everyone joining in this {document} approved the text. Any later changes are limited to"
-        " editorial corrections that they allowed in advance and to which they did not object. They may"
-        " choose not to be named, but are counted in every edition. Each supporter signed through a sign-on"
-        " link, confirmed an email address and declared authority to sign, which we have not verified.",
-        "ja": "本書に賛同する者は、いずれも本書の文面を承認しています。"
-        "承認後の変更は、あらかじめ許容され、かつ、異議のなかった字句の修正に限られます。"
-        "名称の掲載を希望しない者も、全ての版で数に含めています。"
+        "en": "Everyone joining in this {document} approved the text.",
+        "ja": "本書に賛同する者は、いずれも本書の文面を承認しています。",
+    },
+    "all_corrections": {
+        "en": "Any later changes are limited to editorial corrections that they allowed in advance and to"
+        " which they did not object.",
+        "ja": "承認後の変更は、あらかじめ許容され、かつ、異議のなかった字句の修正に限られます。",
+    },
+    "all_naming": {
+        "en": "They may choose not to be named, but are counted in every edition. Each supporter signed"
+        " through a sign-on link, confirmed an email address and declared authority to sign, which we have"
+        " not verified.",
+        "ja": "名称の掲載を希望しない者も、全ての版で数に含めています。"
         "賛同団体は、賛同募集リンクから署名し、メールアドレスの確認を経ています。"
         "その署名権限は本人の申告によるものであり、当団体は確認していません。",
     },
@@ -248,10 +258,9 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
     seal, mandate = record["seal"], letter.get_localized(record["mandate"].get("text"), language)
     if letter.rehearsal:
         yield _label("rehearsal", language, document=letter.noun), 0
-    approval, authority = (
-        ("all_approval", "all_mandate") if count_supporters(record) else ("approval", "mandate")
-    )
-    yield _join_sentences(language, approval, authority if mandate else None, document=letter.noun), 0
+    prefix = "all_" if count_supporters(record) else ""
+    keys = ("approval", None if "pdf" in record else "corrections", "naming", "mandate" if mandate else None)
+    yield _join_sentences(language, *(prefix + key for key in keys if key), document=letter.noun), 0
     if mandate:
         yield _label("quoted", language, text=mandate), 16
     is_self_made = seal.get("self_made")

@@ -1,0 +1,211 @@
+"""A finished PDF is sealed unchanged, and verification proves both it and the appended pages."""
+
+import io
+import zlib
+from dataclasses import asdict
+from functools import cache, partial
+
+import pikepdf
+import pypdfium2
+import pytest
+
+from portal.core.digest import digest_bytes
+from portal.drafting.text.document import Block, BlockKind, Document, FinishedPdf, Section
+from portal.letters.pdf.letter import render_letter_pdf, render_text_pdf
+from portal.letters.record.schema import EditionKind
+from portal.letters.seal import signing_library as library
+from portal.letters.seal.signer import seal_pdf
+from portal.letters.verification.pdf_reader import serialize_uncompressed
+from portal.letters.verification.verdict import StepName
+from portal.letters.verification.verifier import verify_bytes
+from portal.lib.pdf.append import check_appendable
+from portal.lib.pdf.images import describe_image, read_image
+from tests.letters.forgeries.genuine import CHART
+from tests.letters.pdf.form_records import assert_in_order, strip_whitespace
+from tests.letters.seal_examples import (
+    AT,
+    LOG,
+    get_test_sealer,
+    make_example_projection,
+    make_log_entry,
+    make_log_proof,
+)
+
+FIRST_PAGE = 3
+"""The object number of the upload's first page."""
+
+
+def make_upload(text=b"We agree.", tags=b"/StructTreeRoot 7 0 R", padding=b""):
+    """Write two pages without a library. Their image has no filter, and looks like a signature and an end."""
+    content = b"/P <</MCID 0>> BDC BT /F 12 Tf 72 720 Td (%b) Tj ET EMC" % text
+    pixels = b"/ByteRange [0 1 2 3]\nxref\nstartxref\n9\n%%EOF\n%RenshoAppendedAt 9\n" + padding
+    page = b"/Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]"
+    objects = [
+        b"<</Type/Catalog/Pages 2 0 R/Names<</Dests<</Names[(a\\) 1 0 R)[3 0 R/Fit]]>>>>%b>>" % tags,
+        b"<</Type/Pages/Count 2/Kids[3 0 R 4 0 R]>>",
+        b"<<%b/StructParents 4/Contents 5 0 R/Resources<</Font<</F 9 0 R>>>>>>" % page,
+        b"<<%b/Resources<</XObject<</I 6 0 R>>>>>>" % page,
+        b"<</Length %d>>\nstream\n%b\nendstream" % (len(content), content),
+        b"<</Subtype/Image/Width 8/Height 8/ImageMask true/Length %d>>\nstream\n%b\nendstream"
+        % (len(pixels), pixels),
+        b"<</Type/StructTreeRoot/K 8 0 R/ParentTree<</Kids[<</Limits[4 4]/Nums[4[8 0 R]]>>]>>>>",
+        b"<</S/P/P 7 0 R/Pg 3 0 R/K 0>>",
+        b"<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>",
+    ]
+    data, table = b"%PDF-1.4\n", b"xref\n0 10\n0000000000 65535 f \n"
+    for number, body in enumerate(objects, 1):
+        table += b"%010d 00000 n \n" % len(data)
+        data += b"%d 0 obj\n%b\nendobj\n" % (number, body)
+    return data + table + b"trailer <</Root 1 0 R/Size 10>>\nstartxref\n%d\n%%%%EOF\n" % len(data)
+
+
+APPROVED, OTHER = make_upload(), make_upload(b"We object")
+
+
+@cache
+def project(upload=APPROVED, language="en"):
+    pdf = FinishedPdf(digest_bytes(upload), len(upload), 2)
+    section = Section("page-1", "", (Block("p1", BlockKind.paragraph, "Extracted \ue000"),))
+    document = Document((language,), language, {language: "Comments"}, {language: (section,)}, pdf)
+    fields = document.as_json() | {"revision": {"number": 1, "digest": document.digest}}
+    projection, schedule = make_example_projection(EditionKind.public, **fields)
+    assert projection["pdf"] == asdict(pdf)
+    return projection, schedule
+
+
+def render(projection, schedule, upload=APPROVED):
+    return render_letter_pdf(projection, schedule, [read_image(CHART)], lambda _digest: upload)
+
+
+def seal(unsealed):
+    return seal_pdf(unsealed, get_test_sealer(), reason="Issued", at=AT)
+
+
+def verify(data, projection, schedule):
+    """Verify a file that the association's own log vouches for, so that only its content can fail."""
+    proof = make_log_proof(make_log_entry(data, projection, schedule))
+    return verify_bytes(
+        data, certificate_pem=get_test_sealer().pem(), log_vkey=LOG.verifier.vkey, proof_text=proof
+    )
+
+
+def read_pages(data):
+    with pypdfium2.PdfDocument(data) as pdf:
+        return [strip_whitespace(page.get_textpage().get_text_bounded()) for page in pdf]
+
+
+def blank_first_page(data):
+    writer, output = library.MetadataPreservingWriter(io.BytesIO(data)), io.BytesIO()
+    page = writer.root["/Pages"]["/Kids"][0]
+    del page["/Contents"]
+    writer.update_container(page)
+    writer.write(output)
+    return output.getvalue()
+
+
+def test_sealed_letter_starts_with_the_approved_file_and_is_genuine():
+    projection, schedule = project()
+    projection = projection | {"association": projection["association"] | {"stamp": describe_image(CHART)}}
+    data = seal(render(projection, schedule))
+    assert data.startswith(APPROVED)
+    assert b"\n%d 0 obj" % FIRST_PAGE not in data[len(APPROVED) :]
+    assert not any(claim in data for claim in (b"pdfaid", b"pdfuaid", b"GTS_PDFA"))
+    assert verify(data, projection, schedule).genuine
+    pages = read_pages(data)
+    assert pages[:2] == ["Weagree.", ""]
+    assert_in_order(pages[2], f"3 of {len(pages)}", "Comments", "FCA-2026-0001", "preceding 2 pages")
+    assert_in_order(pages[-1], digest_bytes(APPROVED), f"head -c {len(APPROVED)} FILE.pdf | sha256sum")
+    assert "Extracted" not in "".join(pages)
+
+
+def test_letter_compressed_by_another_zlib_is_genuine(monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(zlib, "compress", partial(zlib.compress, level=1))
+        unsealed = render(*project())
+    assert unsealed != render(*project())
+    assert verify(seal(unsealed), *project()).genuine
+
+
+@pytest.mark.rendering
+@pytest.mark.parametrize(("language", "digest"), [("en", "cbcab1487dd97e60"), ("ja", "9c492733333ab532")])
+def test_output_is_pinned(language, digest):
+    """Once layout 8 is released, a change to these digests makes genuine letters look forged."""
+    projection, schedule = project(language=language)
+    keys = {"layout": 8, "seal": {}, "log": {}, "commitment": ""}  # The test keys differ in each run.
+    assert digest_bytes(serialize_uncompressed(render(projection | keys, schedule)))[-16:] == digest
+
+
+def test_tags_follow_those_of_the_upload():
+    with pikepdf.open(io.BytesIO(render(*project()))) as pdf:
+        root = pdf.Root.StructTreeRoot
+        assert [(kid.S, kid.P.objgen) for kid in root.K] == [("/P", root.objgen), ("/Document", root.objgen)]
+        parents = pikepdf.NumberTree(root.ParentTree)
+        for page in (pdf.pages[0], *pdf.pages[2:]):
+            assert parents[page.StructParents][-1].Pg.objgen == page.objgen
+        assert set(pdf.Root.Names.keys()) == {"/Dests", "/EmbeddedFiles"}
+        assert not pdf.check_pdf_syntax()
+
+
+def test_preview_of_an_untagged_upload_stays_untagged():
+    upload = make_upload(tags=b"")
+    data = render_text_pdf(project(upload)[0], get_file=lambda _digest: upload)
+    assert data.startswith(upload)
+    assert b"/Struct" not in data[len(upload) :]
+
+
+def test_other_pages_are_not_rendered():
+    with pytest.raises(ValueError, match="approved PDF"):
+        render(*project(), OTHER)
+
+
+def test_other_pages_than_the_approved_ones_are_not_genuine():
+    projection, schedule = project()
+    renamed = projection | {"pdf": project(OTHER)[0]["pdf"]}
+    for unsealed, record in (
+        (OTHER + render(projection, schedule)[len(APPROVED) :], projection),
+        (render(renamed, schedule, OTHER), renamed),
+    ):
+        verdict = verify(seal(unsealed), record, schedule)
+        assert not verdict.genuine
+        assert any("does not start with the PDF" in str(step.sentence) for step in verdict.steps)
+
+
+def bypass_cross_reference_table(unsealed):
+    """Seal a file that starts with the right bytes, but is read through a copy of their table."""
+    table = unsealed[unsealed.rindex(b"\nxref\n") + 1 : unsealed.rindex(b"startxref")]
+    blank = b"3 0 obj\n<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]>>\nendobj\n"
+    sealed = seal(unsealed)
+    start = sealed.rindex(b"\nxref\n") + 1
+    table = table.replace(b"\n7 1\n", b"\n3 1\n%010d 00000 n \n7 1\n" % start)
+    tail = sealed[start : sealed.rindex(b"startxref")]
+    tail = tail.replace(b"/Prev " + unsealed.split()[-2], b"/Prev %d" % (start + len(blank)))
+    return sealed[:start] + blank + table + tail + b"startxref\n%d\n%%%%EOF\n" % (start + len(blank + table))
+
+
+@pytest.mark.parametrize(
+    "forge",
+    [
+        lambda data: seal(blank_first_page(data)),
+        lambda data: blank_first_page(seal(data)),
+        lambda data: seal(data.replace(b"/Kids [3 0 R 4 0 R", b"/Kids [4 0 R 3 0 R")),
+        bypass_cross_reference_table,
+    ],
+    ids=["before the seal", "after the seal", "with our pages", "in another table"],
+)
+def test_update_that_changes_the_approved_pages_is_not_genuine(forge):
+    assert StepName.record in verify(forge(render(*project())), *project()).failed
+
+
+def test_seal_field_on_an_approved_page_is_not_genuine(monkeypatch):
+    monkeypatch.delattr(library.MetadataPreservingWriter, "find_page_for_modification")
+    verdict = verify(seal(render(*project())), *project())
+    assert any("altered during sealing" in str(step.sentence) for step in verdict.steps)
+
+
+@pytest.mark.parametrize(
+    "data", [APPROVED[:-9], APPROVED.replace(b"/Contents", b"/MediaBox")], ids=["truncated", "duplicate key"]
+)
+def test_file_that_cannot_be_sealed_is_detected(data):
+    check_appendable(APPROVED)
+    with pytest.raises(ValueError, match="cannot be appended"):
+        check_appendable(data)
