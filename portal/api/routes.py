@@ -88,6 +88,8 @@ def _handle_operation(operation: Operation, path_args: dict[str, str]) -> Respon
         **parsing.parse_path_parameters(operation.parts, path_args),
         **_parse_arguments(operation),
     )
+    if operation.prepare:
+        use_case = partial(use_case, prepared=operation.prepare(act, use_case.keywords["body"]))
     if caller and operation.writes:
         return _run_write(operation, caller, key, use_case)
     result = db.read(use_case, act)

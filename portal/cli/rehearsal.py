@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 @click.argument("members", type=click.Path(path_type=Path))
 @click.argument("works", type=click.Path(allow_dash=True))
 @click.argument("out", type=click.Path(path_type=Path))
-@click.option("--letter", type=click.Path(path_type=Path), help="your own letter: .docx, .md or .txt")
+@click.option("--letter", type=click.Path(path_type=Path), help="your own letter: .pdf, .docx, .md or .txt")
 @click.option(
     "--brief",
     type=click.Path(path_type=Path),

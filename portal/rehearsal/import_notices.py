@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural
+from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.imports.service import describe_default_subject
@@ -60,8 +61,12 @@ def describe_import(path: Path, report: ImportReport) -> list[LazyMessage]:
 def describe_letter(
     path: Path, imported: ImportedLetter, addressee: Mapping[str, Any], subject: str
 ) -> list[LazyMessage]:
-    """Return the part of each block if any was moved or removed, then the recipient and a default subject."""
-    lines = []
+    """Return what the import moved, removed or changed, then the recipient and a default subject."""
+    lines = list_pdf_notices(imported.pdf) if imported.pdf else []
+    if imported.pdf and (pages := ", ".join(map(str, imported.pdf.changed_pages))):
+        lines.append(
+            msg("Cleaning changed these pages: %(pages)s. Compare the result with your file.", pages=pages)
+        )
     for block in imported.assignments if imported.needs_review else ():
         label, text = block.label, block.text.replace("\n", " / ")
         label = msg("%(part)s (may be wrong)", part=label) if block.is_doubtful else label

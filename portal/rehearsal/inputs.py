@@ -13,6 +13,7 @@ from functools import cache
 from itertools import count
 from pathlib import Path
 from typing import Any, Final
+from unicodedata import normalize
 
 from portal.campaigns import service as campaigns
 from portal.core.errors import FieldError, ValidationError
@@ -22,7 +23,7 @@ from portal.drafting.composition.brief_parser import parse_toml
 from portal.drafting.composition.composer import compose_draft
 from portal.drafting.imports.reader import ImportedLetter, import_file
 from portal.drafting.imports.service import set_subject
-from portal.drafting.text.document import BlockKind
+from portal.drafting.text.document import MAX_SUBJECT, BlockKind
 from portal.drafting.text.validation import validate_document
 from portal.drafting.wizard import examples
 from portal.lib.pdf.text.font_fallback import are_chars_printable, require_renderable
@@ -212,10 +213,16 @@ def _read_options(path: Path | None) -> campaigns.LetterOptions:
 
 
 def _read_letter(path: Path) -> ImportedLetter:
-    """Import a letter and check that it can be published. It may lack a subject."""
+    """Import a letter and check that it can be published. It may lack a subject.
+
+    A PDF takes its subject from the file's name. Its changed pages are accepted, since nothing is sent.
+    """
     data = _read_bytes(path)
     try:
         imported = import_file(data, path.name)
+        if imported.pdf:
+            subject = " ".join(normalize("NFC", path.stem).replace("_", " ")[:MAX_SUBJECT].split())
+            imported = replace(set_subject(imported, subject), confirm_changes=True)
         validate_document(imported.to_document("-"))
     except ValidationError as error:
         problems = [FieldError(str(path), problem.sentence) for problem in error.problems]

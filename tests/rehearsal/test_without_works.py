@@ -9,6 +9,7 @@ from portal.cli.rehearsal import rehearse
 from portal.core.errors import ValidationError
 from portal.core.i18n.categories import is_industry_category
 from portal.drafting.text.inline import join_text, parse_inline
+from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.members import names
 from portal.members import service as members
 from portal.rehearsal.inputs import build_addressee, read_rehearsal_input
@@ -123,6 +124,20 @@ def test_rehearsal_reports_recipient_and_subject_taken_from_letter(
     parsed = read_rehearsal_input(tmp_path / "members.csv", None, letter=tmp_path / "draft.txt", **options)
     assert (parsed.addressee["names"], parsed.letter.texts["en"].subject) == (recipient, subject)
     assert any(notice in message.render("en") for message in parsed.notices)
+
+
+def test_pdf_takes_its_subject_from_the_file_name_and_reports_changed_pages(tmp_path, monkeypatch):
+    cleaned = CleanedPdf(b"%PDF", (("Keep the fees.",), ()), changed_pages=(1,))
+    monkeypatch.setattr("portal.drafting.imports.reader.clean_pdf", lambda _data: cleaned)
+    (tmp_path / "members.csv").write_text(TABLE)
+    letter = tmp_path / "Harbour_fees 2027.pdf"
+    letter.write_bytes(cleaned.data)
+    options = {"brief": None, "quorum_rule": "2/3", "approve": None, "order": "gojuon"}
+    parsed = read_rehearsal_input(tmp_path / "members.csv", None, letter=letter, **options)
+    assert (parsed.letter.texts["en"].subject, parsed.letter.confirm_changes) == ("Harbour fees 2027", True)
+    notices = " ".join(message.render("en") for message in parsed.notices)
+    assert "changed these pages: 1." in notices
+    assert "scans: 2." in notices
 
 
 def test_a_letter_that_cannot_be_imported_stops_the_rehearsal(tmp_path):

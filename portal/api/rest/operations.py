@@ -1,7 +1,7 @@
 """Declare API operations. Routes, the OpenAPI document, CLI commands and exports derive from them.
 
 An operation's function takes the session and the actor, then any of these by name: its path parameters,
-``body``, ``paging``, ``if_match`` and ``house``. The parameter and return annotations define the schemas.
+``body``, ``paging``, ``if_match``, ``house`` and ``prepared``. Its annotations define the schemas.
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ class Operation:
 
     ``creates`` is the path of the created resource, with an ``{id}`` placeholder. ``asks`` marks a read-only
     POST. ``counted`` is a rate limit check that runs first, outside the transaction, and may raise
-    `RateLimitExceeded`. ``most_bytes`` is the size limit of the request.
+    `RateLimitExceeded`. ``most_bytes`` is the size limit of the request. ``prepare`` does slow work with the
+    actor and the body before the transaction starts, and its result is passed as ``prepared``.
     """
 
     function: Callable[..., Any]
@@ -47,6 +48,7 @@ class Operation:
     asks: bool = False
     most_bytes: int = 1 << 20
     counted: Callable[[Actor], None] | None = None
+    prepare: Callable[[Actor, Any], object] | None = None
 
     @cached_property
     def parameter_types(self) -> Mapping[str, Any]:

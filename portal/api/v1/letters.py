@@ -1,12 +1,14 @@
 """API operations on drafts, their revisions and the register of issued letters."""
 
+from base64 import b64encode
+from dataclasses import replace
 from datetime import date, datetime
 from typing import Annotated, Any, Literal
 
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import OperationGroup
+from portal.api.rest.operations import MAX_UPLOAD_REQUEST_BYTES, OperationGroup
 from portal.api.rest.schemas import (
     ACCEPT_WHOLE_FLOAT,
     Download,
@@ -24,7 +26,7 @@ from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -33,17 +35,21 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import describe_review
 from portal.drafting.discussion import comments, proposal_queries
+from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.imports import reader
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.service import (
     create_imported_letter,
     describe_default_subject,
     list_import_notices,
+    replace_letter,
     require_parts,
+    set_subject,
 )
-from portal.drafting.text.document import LANGUAGE
+from portal.drafting.text.document import LANGUAGE, MAX_SUBJECT
 from portal.letters import service as letters
 from portal.letters.installation import Installation
+from portal.lib.pdf.uploads.service import CleanedPdf, clean_pdf
 
 api = OperationGroup("letters", msg("Letters"))
 READ, WRITE = Scope.letters_read, Scope.letters_write
@@ -58,11 +64,11 @@ ChosenParts = Annotated[
 ]
 
 
-class Briefing(RequestModel):
-    """The letter to start from. Give exactly one of `markdown`, `file` and `brief`."""
+class LetterSource(RequestModel):
+    """A letter to import."""
 
     markdown: Annotated[str | None, Field(description="The letter as Markdown.")] = None
-    file: Annotated[Upload | None, Field(description="The letter as a .docx, .md or .txt file.")] = None
+    file: Annotated[Upload | None, Field(description="The letter as a .pdf, .docx, .md or .txt file.")] = None
     language: Annotated[
         str | None,
         Field(
@@ -71,6 +77,33 @@ class Briefing(RequestModel):
         ),
     ] = None
     parts: ChosenParts = None
+    subject: Annotated[
+        str,
+        Field(
+            max_length=MAX_SUBJECT,
+            description="Overrides the subject of `markdown` or `file`. None is read from a PDF.",
+        ),
+    ] = ""
+    confirm_changes: Annotated[
+        bool, Field(description="Accepts the pages of a PDF that cleaning changes. See `preview_pdf`.")
+    ] = False
+
+
+class Replacement(LetterSource):
+    """The new letter, as exactly one of `markdown` and `file`, and the working copy versions to replace."""
+
+    versions: dict[str, Annotated[int, ACCEPT_WHOLE_FLOAT]]
+
+
+class PdfUpload(RequestModel):
+    """A finished PDF."""
+
+    file: Upload
+
+
+class Briefing(LetterSource):
+    """The letter to start from. Give exactly one of `markdown`, `file` and `brief`."""
+
     brief: Annotated[
         str | None,
         Field(
@@ -121,6 +154,18 @@ class NewDraft(Draft):
     assignments: list[Assignment]
 
 
+class PdfPreview(ResponseModel):
+    """A cleaned PDF. `changed_pages` look different from the upload, and count from 1."""
+
+    content: Annotated[str, Field(description="The cleaned file in base64.")]
+    changed_pages: list[int]
+    texts: Annotated[
+        list[list[str]],
+        Field(description="Each page's paragraphs, including words that are covered or cropped."),
+    ]
+    notices: list[Notice]
+
+
 class WorkingCopy(ResponseModel):
     """The editor's current text, visible to staff only. `versions` counts the saves in each language."""
 
@@ -169,7 +214,9 @@ class RevisionText(Revision):
             "paragraph, demand, item, quote, cell, image, closing or enclosure. An image's `text` is its "
             "description, and its `image` has `file` (the file's digest), `drawn` (the digest of the "
             "image as printed), and a `width` and `height` in pixels. "
-            "The first enclosure or section with `appendix`, and everything after it, follows the signature."
+            "The first enclosure or section with `appendix`, and everything after it, follows the signature. "
+            "A finished PDF has `pdf`, with `file` (its digest), `size` and `pages`, and one section of "
+            "extracted text for each page."
         ),
     ]
 
@@ -280,15 +327,38 @@ def import_source(
     return require_parts(imported, parts)
 
 
+def import_letter(act: Actor, body: LetterSource) -> reader.ImportedLetter | None:
+    """Import the request's letter. Return None unless it has exactly one of ``markdown`` and ``file``."""
+    if (body.markdown is None) == (body.file is None):
+        return None
+    require_permission(act, Permission.text_edit)
+    imported = import_source(body.markdown, body.file, body.language, body.parts)
+    if subject := " ".join(body.subject.split()):
+        imported = set_subject(imported, subject)
+    return replace(imported, confirm_changes=body.confirm_changes)
+
+
+def _clean_upload(act: Actor, body: PdfUpload) -> CleanedPdf:
+    require_permission(act, Permission.text_edit)
+    return clean_pdf(body.file.read())
+
+
+def _serialize_pdf_notices(cleaned: CleanedPdf | None, language: str) -> list[Notice]:
+    return [
+        Notice(code="pdf", message=message.render(language), count=1, examples=[])
+        for message in (list_pdf_notices(cleaned) if cleaned else ())
+    ]
+
+
 def serialize_import_notices(
     letter: drafting.LetterView, imported: reader.ImportedLetter | None, language: str
 ) -> list[Notice]:
-    """Return the letter's notices, with one for a missing subject if this request *imported* it."""
+    """Return the letter's notices, and those for a PDF or missing subject that this request *imported*."""
     notices = serialize_notices(letter, language)
     if imported and not all(text.subject for text in imported.texts.values()):
         message = describe_default_subject(get_localized_text(letter.title, letter.prevails))
         notices.append(Notice(code="no_subject", message=message.render(language), count=1, examples=[]))
-    return notices
+    return notices + _serialize_pdf_notices(imported.pdf if imported else None, language)
 
 
 def serialize_assignments(imported: reader.ImportedLetter | None) -> list[Assignment]:
@@ -313,9 +383,21 @@ def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
     return paging.page(map(Draft.of, drafting.list_letters(session, act, campaign_id=campaign_id)))
 
 
-@api.route("POST /campaigns/{campaign_id}/drafts", WRITE, msg("Create a draft"), creates="/drafts/{id}")
+@api.route(
+    "POST /campaigns/{campaign_id}/drafts",
+    WRITE,
+    msg("Create a draft"),
+    creates="/drafts/{id}",
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
+    prepare=import_letter,
+)
 def create_draft(
-    session: Session, act: Actor, campaign_id: Id, body: Briefing, house: Installation | None = None
+    session: Session,
+    act: Actor,
+    campaign_id: Id,
+    body: Briefing,
+    house: Installation | None = None,
+    prepared: reader.ImportedLetter | None = None,
 ) -> NewDraft:
     """Import or compose a draft. Members cannot see it until its first revision is published."""
     require_permission(act, Permission.letter_create)
@@ -323,12 +405,11 @@ def create_draft(
         raise ValidationError(
             [FieldError("markdown", msg("Specify exactly one of “markdown”, “file” or “brief”."))]
         )
-    imported = None
-    if body.brief is not None:
-        brief = briefs.brief_from_toml(body.brief.encode(), "brief")
+    imported = prepared or import_letter(act, body)
+    if imported is None:
+        brief = briefs.brief_from_toml((body.brief or "").encode(), "brief")
         letter = drafting.create_letter(session, act, campaign_id=campaign_id, brief=brief)
     else:
-        imported = import_source(body.markdown, body.file, body.language, body.parts)
         letter = create_imported_letter(
             session, act, campaign_id=campaign_id, imported=imported, files=house.files if house else None
         )
@@ -367,6 +448,69 @@ def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_m
     )
 
 
+@api.route(
+    "POST /drafts/{letter_id}/replace",
+    WRITE,
+    msg("Replace the working copy"),
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
+    prepare=import_letter,
+)
+def replace_draft(
+    session: Session,
+    act: Actor,
+    letter_id: Id,
+    body: Replacement,
+    house: Installation,
+    prepared: reader.ImportedLetter | None,
+) -> NewDraft:
+    """Replace the working copy and its translations. A letter without a subject keeps the draft's.
+
+    Returns 409 if `versions` does not match the working copy.
+    """
+    if prepared is None:
+        raise ValidationError([FieldError("file", msg("Specify exactly one of “markdown” or “file”."))])
+    replace_letter(
+        session, act, letter_id=letter_id, imported=prepared, files=house.files, versions=body.versions
+    )
+    letter = drafting.get_letter(session, act, letter_id=letter_id)
+    return NewDraft.of(
+        letter,
+        notices=serialize_notices(letter, act.language) + _serialize_pdf_notices(prepared.pdf, act.language),
+        assignments=serialize_assignments(prepared),
+    )
+
+
+@api.route(
+    "POST /letters/preview-pdf",
+    WRITE,
+    msg("Preview a cleaned PDF"),
+    asks=True,
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
+    prepare=_clean_upload,
+)
+def preview_pdf(
+    _session: Session,
+    act: Actor,
+    body: PdfUpload,  # noqa: ARG001 - declares the request's schema
+    prepared: CleanedPdf,
+) -> PdfPreview:
+    """Return a PDF as signers would get it, to compare with the upload. Nothing is stored."""
+    return PdfPreview.of(
+        prepared,
+        content=b64encode(prepared.data).decode(),
+        notices=_serialize_pdf_notices(prepared, act.language),
+    )
+
+
+@api.route("GET /drafts/{letter_id}/pdf", READ, msg("Download the working copy’s PDF"))
+def download_draft_pdf(session: Session, act: Actor, letter_id: Id) -> Download:
+    """Download the cleaned file. Requires a seat that may edit it. Returns 404 for a typed letter."""
+    require_permission(act, Permission.text_edit)
+    if (file := drafting.get_letter(session, act, letter_id=letter_id).pdf_file) is None:
+        raise NotFound
+    return Download("draft.pdf", file)
+
+
 @api.route("GET /drafts/{letter_id}/revisions", READ, msg("List revisions"))
 def list_revisions(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Revision]:
     """List the revisions, oldest first."""
@@ -390,6 +534,15 @@ def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishi
 def get_revision(session: Session, act: Actor, revision_id: Id) -> RevisionText:
     """Return a revision in all of its languages."""
     return _serialize_revision(drafting.get_revision(session, act, revision_id=revision_id))
+
+
+@api.route("GET /revisions/{revision_id}/pdf", READ, msg("Download a revision’s PDF"))
+def download_revision_pdf(session: Session, act: Actor, revision_id: Id) -> Download:
+    """Download the cleaned file that signers approve. Returns 404 for a typed letter."""
+    revision = drafting.get_revision(session, act, revision_id=revision_id)
+    if revision.document.pdf is None:
+        raise NotFound
+    return Download(f"revision-{revision.number}.pdf", revision.document.pdf.file)
 
 
 @api.route("GET /drafts/{letter_id}/comments", READ, msg("List comments"))

@@ -9,14 +9,14 @@ from pydantic import Field
 from sqlalchemy.orm import Session
 
 from portal.api.rest.operations import MAX_UPLOAD_REQUEST_BYTES, OperationGroup
-from portal.api.rest.schemas import Id, RequestModel, ResponseModel, ShortText, Texts, Upload
+from portal.api.rest.schemas import Id, RequestModel, ResponseModel, ShortText, Texts
 from portal.api.rest.scopes import Scope
 from portal.api.v1.campaigns import AddresseeEntry
 from portal.api.v1.letters import (
     Assignment,
-    ChosenParts,
+    LetterSource,
     Notice,
-    import_source,
+    import_letter,
     serialize_assignments,
     serialize_import_notices,
 )
@@ -68,13 +68,10 @@ class ListedSigner(SignerEntry):
     ] = None
 
 
-class Sending(Opening):
+class Sending(LetterSource, Opening):
     """A letter, its signers and its terms. Give exactly one of `markdown`, `file` and `letter_id`."""
 
-    markdown: Annotated[str | None, Field(description="A new letter as Markdown.")] = None
-    file: Annotated[Upload | None, Field(description="A new letter as a .docx, .md or .txt file.")] = None
     letter_id: Annotated[Id | None, Field(description="An existing draft. Its working copy is sent.")] = None
-    parts: ChosenParts = None
     addressee: Annotated[
         AddresseeEntry | None,
         Field(
@@ -146,23 +143,22 @@ def _reject_step_up() -> Iterator[None]:
 
 
 def _get_or_create_letter(
-    session: Session, act: Actor, body: Sending, house: Installation
-) -> tuple[drafting.LetterView, ImportedLetter | None]:
+    session: Session, act: Actor, body: Sending, house: Installation, imported: ImportedLetter | None
+) -> drafting.LetterView:
     if [body.markdown, body.file, body.letter_id].count(None) != 2:
         raise ValidationError(
             [FieldError("markdown", msg("Specify exactly one of “markdown”, “file” or “letter_id”."))]
         )
-    if body.letter_id is not None:
+    if imported is None:
         if body.addressee is not None:
             message = msg("The “addressee” field is not allowed for an existing draft.")
             raise ValidationError([FieldError("addressee", message)])
-        return drafting.get_letter(session, act, letter_id=body.letter_id), None
-    imported = import_source(body.markdown, body.file, None, body.parts)
+        return drafting.get_letter(session, act, letter_id=body.letter_id or "")
     addressee = detect_addressee(imported, body.addressee.values() if body.addressee else None)
     if body.addressee is None and is_statement(addressee):
         message = msg("No recipient was found in the letter. Specify one, or a statement, in “addressee”.")
         raise ValidationError([FieldError("addressee", message)])
-    letter = sending.create_letter(
+    return sending.create_letter(
         session,
         act,
         addressee=addressee,
@@ -170,7 +166,6 @@ def _get_or_create_letter(
         collects_works=body.collects_works,
         files=house.files,
     )
-    return letter, imported
 
 
 @api.route(
@@ -179,8 +174,11 @@ def _get_or_create_letter(
     msg("Send for signature"),
     creates="/rounds/{id}",
     most_bytes=MAX_UPLOAD_REQUEST_BYTES,
+    prepare=import_letter,
 )
-def send_for_signature(session: Session, act: Actor, body: Sending, house: Installation) -> SentLetter:
+def send_for_signature(
+    session: Session, act: Actor, body: Sending, house: Installation, prepared: ImportedLetter | None = None
+) -> SentLetter:
     """Publish a letter, open its vote and email each signer a personal link, all or nothing.
 
     Unknown companies become members, with a `similar_member` notice if they resemble an existing one.
@@ -189,7 +187,8 @@ def send_for_signature(session: Session, act: Actor, body: Sending, house: Insta
     letter. Sending the same draft again to the same signers returns the same vote even without one.
     """
     require_permission(act, Permission.round_open)
-    letter, imported = _get_or_create_letter(session, act, body, house)
+    imported = prepared or import_letter(act, body)
+    letter = _get_or_create_letter(session, act, body, house, imported)
     sealer = house.current().sealer
     signers = [entry.to_signer(f"signers.{index}") for index, entry in enumerate(body.signers)]
     matches, issuers = match_signers(session, act, letter, signers, ask=False), None

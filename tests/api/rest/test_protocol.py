@@ -41,7 +41,8 @@ def fetch_all_pages(api, path: str, limit: int) -> list:
 def test_get_operations_succeed_paginate_consistently_and_404_on_unknown_id(api):
     for operation in (operation for operation in OPERATIONS.values() if operation.method == "GET"):
         path = operation_path(operation)
-        assert api.get(path).status_code == 200, operation.name
+        expected = 404 if path.endswith("/pdf") else 200  # The fixture's letters are typed.
+        assert api.get(path).status_code == expected, operation.name
         if operation.paging:
             items = fetch_all_pages(api, path, 500)
             assert fetch_all_pages(api, path, max(1, len(items) // 3)) == items, operation.name
