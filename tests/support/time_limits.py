@@ -18,6 +18,7 @@ _TIMEOUTS = (
     "portal.audit.attestation.WITNESS_TIMEOUT",
     "portal.identity.sso.discovery.REQUEST_TIMEOUT",
     "portal.letters.seal.chain.FETCH_TIMEOUT_SECONDS",
+    "portal.lib.pdf.uploads.service._TIMEOUT",
     "portal.lib.spreadsheets.workbook_reader.SANDBOX_TIMEOUT",
     "portal.ops.monitoring.health.READINESS_TIMEOUT",
 )

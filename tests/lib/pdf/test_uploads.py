@@ -155,7 +155,7 @@ def test_text_is_read_in_paragraphs_even_if_cropped_or_damaged():
     )
     paragraphs = ("Dear Sir,", "We write for Aoba Publishing and for Kitano Books.", "Yours faithfully")
 
-    cleaned = clean_pdf(save_pdf(pdf).replace(b"startxref\n", b"startxref\n9"))
+    cleaned = clean_pdf(save_pdf(pdf).replace(b"startxref\n", b"startxref\n9").replace(b"/Size", b"/Lost"))
 
     assert cleaned.texts == (
         paragraphs,
@@ -168,16 +168,18 @@ def test_text_is_read_in_paragraphs_even_if_cropped_or_damaged():
 
 
 def test_images_are_bounded_and_show_japanese_without_an_embedded_font():
-    pdf = build_pdf("", "青", "葉", "")
+    pdf = build_pdf("", "青", "", "", "")
+    field = annotate(pdf, 2, Name.Widget, FT=Name.Tx, T="a", V="葉", DA="/Helv 11 Tf")
+    pdf.Root.AcroForm = Dictionary(Fields=[field], NeedAppearances=True)
     add_scan(pdf, Image.frombytes("L", (700, 990), random.Random(1).randbytes(700 * 990)))
     pdf.pages[3].MediaBox, pdf.pages[3].Rotate, pdf.pages[3].UserUnit = [0, 0, 14400, 144], 90, 1000
 
-    scan, first, second, tall = render_pages(save_pdf(pdf), range(9), width=700)
+    scan, text, form, tall, blank = render_pages(save_pdf(pdf), range(9), width=700)
 
     assert len(scan) < 300_000
-    assert first != second
-    assert [Image.open(io.BytesIO(image)).size for image in (first, tall)] == [(700, 991), (14, 1400)]
-    assert count_pages(save_pdf(pdf)) == 4
+    assert blank not in (text, form)
+    assert [Image.open(io.BytesIO(image)).size for image in (text, tall)] == [(700, 991), (14, 1400)]
+    assert count_pages(save_pdf(pdf)) == 5
 
 
 def with_catalog_entry(key, value):

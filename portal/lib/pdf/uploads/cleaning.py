@@ -15,7 +15,7 @@ from pikepdf import Array, Dictionary, Name, NameTree, ObjectStreamMode, Stream,
 from portal.lib.pdf.uploads.layers import as_list, is_visible, resolve_layers
 
 _ALLOWED_KEYS: Final = {
-    "trailer": "/Root /Size",
+    "trailer": "/Root",
     "catalog": "/Type /Version /Pages /Lang /StructTreeRoot /MarkInfo /Outlines /OutputIntents",
     "page": "/Type /Parent /Resources /Contents /MediaBox /CropBox /Rotate /UserUnit /Group /Annots "
     "/StructParents /Tabs",
@@ -64,6 +64,7 @@ def clean_document(pdf: Any) -> bytes:
         _restrict(page, "page")
     _restrict(pdf.Root, "catalog")
     _restrict(pdf.trailer, "trailer")
+    pdf.trailer.Size = 0  # qpdf corrects this entry, but does not add it if a damaged file lacks it.
     _clean_objects(pdf, {item.objgen for page in pages for item in (page, *page.Annots)})
     output = io.BytesIO()
     pdf.save(

@@ -22,6 +22,9 @@ class BundledFonts(pdfium.PdfSysfontBase):  # type: ignore[misc]  # pypdfium2 is
     """The callbacks of ``fpdf_sysfontinfo.h``. A bundled font's handle is its charset, not a pointer."""
 
     def MapFont(self, info: Any, weight: int, italic: int, charset: int, *rest: Any) -> Any:  # noqa: N802 - PDFium's name
+        # PDFium takes the kanji of a form field for Chinese. It asks for no font by name, and then by ours.
+        if charset == pdfium.raw.FXFONT_GB2312_CHARSET and ctypes.string_at(rest[1]) in {b"", b"NotoSansJP"}:
+            return pdfium.raw.FXFONT_SHIFTJIS_CHARSET
         return charset if charset in _FONTS else super().MapFont(info, weight, italic, charset, *rest)
 
     def GetFontData(self, info: Any, handle: int, table: int, buffer: Any, size: int) -> Any:  # noqa: N802 - PDFium's name

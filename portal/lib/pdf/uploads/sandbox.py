@@ -20,6 +20,7 @@ from portal.lib.sandbox import set_resource_limits
 def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
     import pikepdf
 
+    from portal.lib.pdf.append import check_appendable
     from portal.lib.pdf.uploads import cleaning
 
     original = rendering.open_document(data)
@@ -41,6 +42,7 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
             texts.append(extract_paragraphs(after))
         if sum(len(paragraph) for page in texts for paragraph in page) > max_characters:
             return {"error": "text"}
+    check_appendable(cleaned)
     return {"data": cleaned, "texts": texts, "changed_pages": sorted(changed), "had_signature": had_signature}
 
 
