@@ -121,6 +121,7 @@ def test_fields_and_signatures_are_flattened(need_appearances):
     assert cleaned.texts == (("Aoba Books",), ("青葉出版",), ("青葉しょぼう",), ("Signed by Aya",))
     assert (cleaned.changed_pages, cleaned.had_signature) == ((), True)
     assert b"/Widget" not in cleaned.data
+    assert b"/NotoSansJP" in cleaned.data  # The bundled font, even if the system has a Japanese one.
 
 
 def test_layers_are_resolved_to_the_default_view():
