@@ -28,6 +28,7 @@ PARTS = (
     "sending",
     "rehearsal",
     "letters",
+    "finished_pdf",
     "published_list",
     "votes",
     "memory",

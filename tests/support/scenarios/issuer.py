@@ -1,0 +1,81 @@
+"""A temporary installation that takes one uploaded file after another through to a sealed letter."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from pathlib import Path
+
+from flask import Flask
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.core.assurance import Assurance
+from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.service import LetterView
+from portal.letters.dto import IssueView
+from portal.letters.installation import Installation
+from portal.rehearsal import scenario
+from portal.sending.drafts import create_letter
+from portal.signoffs import service as signoffs
+from tests.faults.coalition import Coalition, acting, build_coalition, open_portal
+
+
+@dataclass(frozen=True)
+class Issuer:
+    """An association whose members all sign, and are named publicly."""
+
+    app: Flask
+    house: Installation
+    coalition: Coalition
+
+    @property
+    def staff(self) -> Actor:
+        return acting(self.coalition.staff)
+
+    def create_letter(self, imported: ImportedLetter, recipient: str = "") -> LetterView:
+        """Accept any changed pages. Without a *recipient*, this is a statement, which has one edition."""
+        return db.run(
+            create_letter,
+            self.staff,
+            addressee={"names": {"en": recipient} if recipient else {}},
+            imported=replace(imported, confirm_changes=True),
+            files=self.house.files,
+        )
+
+    def open_round(self, letter: LetterView) -> signoffs.RoundView:
+        staff, campaign_id = self.staff, letter.campaign_id
+        for signer in map(acting, self.coalition.signatories):
+            db.run(campaigns.invite_members, staff, campaign_id=campaign_id, member_ids=[signer.member_id])
+            db.run(
+                campaigns.answer_invitation,
+                signer,
+                campaign_id=campaign_id,
+                member_id=signer.member_id,
+                join=True,
+            )
+        scenario.publish_working_copy(staff, letter.id, "Final.")
+        deadline = staff.at + timedelta(days=7)
+        return db.run(signoffs.open_round, self.staff, letter_id=letter.id, rule="2/3", deadline=deadline)
+
+    def approve(self, letter: LetterView) -> None:
+        """Collect the signatures and the countersignature."""
+        round_ = self.open_round(letter)
+        for signer in self.coalition.signatories:
+            scenario.approve_round(acting(signer), round_.id)
+        db.run(signoffs.close_round, self.staff, round_id=round_.id)
+        digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
+        db.run(signoffs.countersign_letter, acting(self.coalition.officer), round_id=round_.id, **digests)
+
+    def issue(self, letter: LetterView) -> IssueView:
+        return scenario.seal_letter(self.staff, letter.id, self.house)
+
+
+@contextmanager
+def open_issuer(folder: Path) -> Iterator[Issuer]:
+    """Create an installation with three members in *folder*."""
+    with open_portal({"RENSHO_DATA": str(folder), "RENSHO_SECRET_KEY": "x" * 40}) as app:
+        db.run_migrations(db.get_database())
+        house = app.extensions["rensho-house"]
+        yield Issuer(app, house, build_coalition(house, companies=3, assurance=Assurance.standard))
