@@ -1,0 +1,53 @@
+"""Every document made from a finished PDF contains or identifies the approved file."""
+
+import json
+
+import pytest
+
+from portal import db
+from portal.audit import log
+from portal.letters.issuance import preview
+from portal.letters.issuance import service as issuance
+from portal.letters.service import get_issue
+from portal.letters.verification.pdf_reader import SealedPdf
+from portal.letters.verification.service import check_file
+from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, list_layout_numbers
+from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
+from portal.signoffs.service import close_round
+from tests.letters.register.issued import issue_letter
+from tests.letters.verification.test_finished_pdf import read_pages
+from tests.support.pdf_files import make_pdf
+from tests.support.scenarios import voting_site
+from tests.support.scenarios.finished_pdf import publish_pdf
+
+site = voting_site.site  # the fixture
+
+
+@pytest.mark.integration
+def test_previews_supplement_and_receipt_use_the_approved_file(site, tmp_path):
+    scenario, staff, house = site.scenario, site.scenario.staff, site.app.extensions["rensho-house"]
+    digest = publish_pdf(staff, scenario.letter_id, make_pdf("Lower the fee."), house.files).document.pdf.file
+    issued = issue_letter(site.app, scenario)
+    token = issued.send_supplement()
+    approval = site.app.test_client().get(f"/sign/{token}/preview.pdf").data
+    signoff = scenario.sign(2).signoff
+    scenario.round = db.run(close_round, staff, round_id=scenario.round.id)
+    draft = preview.render_draft(staff, round_id=scenario.round.id, edition="public", house=house).pdf
+    scenario.countersign()
+    issue = db.run(issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house)
+    issuance.seal_issue(staff, issue_id=issue.id, house=house)
+    edition = db.read(get_issue, staff, issue_id=issue.id).editions[0]
+    db.run(log.sign_checkpoint, staff, key=house.log_key)
+    supplement = house.files.get(edition.file_digest)
+    for data in (approval, draft, supplement):
+        assert data.startswith(house.files.get(digest))
+        assert "".join(read_pages(data)).count("Lowerthefee.") == 1
+    assert f"Supplementtotheletter{issued.issue.reference}" in read_pages(supplement)[1]
+    (tmp_path / "supplement.pdf").write_bytes(supplement)
+    assert check_file(tmp_path / "supplement.pdf", house=house).genuine
+
+    receipt = site.client(site.member(2)).get(f"/signoffs/{signoff.id}/receipt.pdf").data
+    proof = json.loads(SealedPdf(receipt).embedded_files()[PROOF_ATTACHMENT_NAME])
+    assert digest in read_pages(receipt)[-1]
+    assert list_layout_numbers(proof) == [4]
+    assert verify_receipt_pdf(receipt, proof, house.log_key.vkey).is_valid
