@@ -31,6 +31,7 @@ def take_screenshot(person: Person, name: str, size: tuple[int, int] = DESKTOP) 
     page.set_viewport_size({"width": size[0], "height": size[1]})
     page.emulate_media(color_scheme="light", reduced_motion="reduce")
     page.evaluate(DAYS_BEFORE_MONTHS)
+    page.wait_for_load_state("networkidle")  # Page pictures load after the page.
     save_screenshot(name, page.screenshot())
 
 
