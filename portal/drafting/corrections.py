@@ -12,10 +12,11 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.errors import ValidationError
-from portal.drafting import service
+from portal.drafting import service, working_copy
 from portal.drafting.antitrust import holds
+from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.images import require_stored_images
-from portal.drafting.models import RevisionKind, WorkingText
+from portal.drafting.models import Letter, RevisionKind, WorkingText
 from portal.drafting.text import plain_text
 from portal.drafting.text.alignment import preserve_block_ids, restore_section_ids
 from portal.drafting.text.document import Document
@@ -23,8 +24,12 @@ from portal.drafting.text.validation import validate_document
 
 
 def load_revision_sources(session: Session, revision_id: str) -> dict[str, str]:
-    """Return the revision in the editing format, keyed by language. No access check."""
+    """Return the revision in the editing format, keyed by language. No access check.
+
+    Raises `Conflict` for a finished PDF.
+    """
     document = service.load_revision(session, revision_id).document
+    require_typed_text(document)
     return {language: plain_text.document_to_source(document, language) for language in document.languages}
 
 
@@ -72,8 +77,12 @@ def revert_working_copy(session: Session, act: Actor, *, letter_id: str, unwante
     """Reset the working copy to the latest revision if it holds exactly *unwanted*. No access check."""
     service.lock_letter(session, letter_id)
     latest = service.load_latest_revision(session, letter_id)
-    if latest is not None:
+    if latest is None:
+        return
+    if not unwanted.pdf:
         _update_working_copy(session, act, letter_id, unwanted, latest.document)
+    elif working_copy.parse_working_copy(session, act, letter_id=letter_id) == unwanted:
+        working_copy.write_working_copy(session, act, letter_id, latest.document)
 
 
 def _update_working_copy(session: Session, act: Actor, letter_id: str, old: Document, new: Document) -> None:
@@ -86,6 +95,7 @@ def _update_working_copy(session: Session, act: Actor, letter_id: str, old: Docu
             return
     except ValidationError:  # The working copy has unfinished edits.
         return
+    session.get_one(Letter, letter_id).pdf_file = new.pdf.file if new.pdf else None
     for row in rows:
         row.text, row.version = plain_text.document_to_source(new, row.language), row.version + 1
         row.saved_at, row.saved_by, row.saved_by_name = act.at, act.person_id, act.person_name

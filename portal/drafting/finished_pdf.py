@@ -45,19 +45,13 @@ def build_pdf_document(cleaned: CleanedPdf, subject: str, language: str) -> Docu
 def list_pdf_notices(cleaned: CleanedPdf) -> list[LazyMessage]:
     """Return what staff must be told about an upload, apart from its changed pages."""
     removed = msg("The file’s digital signature was removed. The letter is sealed when it is issued.")
-    notices = (removed if cleaned.had_signature else None, describe_missing_text(cleaned.texts))
-    return [notice for notice in notices if notice]
-
-
-def describe_missing_text(pages: Sequence[Sequence[object]]) -> LazyMessage | None:
-    """Return a notice if any of the *pages*, each given as its paragraphs, has no text."""
-    if all(pages):
-        return None
-    return msg(
+    scans = [str(number) for number, paragraphs in enumerate(cleaned.texts, 1) if not paragraphs]
+    unchecked = msg(
         "No text was found on these pages, which may be scans: %(pages)s. They cannot be checked for "
         "signatories or withheld names, so read them yourself.",
-        pages=", ".join(str(number) for number, paragraphs in enumerate(pages, 1) if not paragraphs),
+        pages=", ".join(scans),
     )
+    return [notice for notice, applies in ((removed, cleaned.had_signature), (unchecked, scans)) if applies]
 
 
 def store_pdf(
@@ -78,10 +72,14 @@ def is_stored_pdf(session: Session, file: str) -> bool:
 
 def attach_pdf(session: Session, document: Document, file: str) -> Document:
     """Return the stored PDF *file* with the subject and language of *document*. Raises `ValidationError`."""
+    return load_pdf_document(session, file, document.subject[document.prevails], document.prevails)
+
+
+def load_pdf_document(session: Session, file: str, subject: str, language: str) -> Document:
+    """Return the document for the stored PDF *file*. No access check. Raises `ValidationError`."""
     if (row := session.get(UploadedPdf, file)) is None:
         raise _make_missing_error()
-    pdf = FinishedPdf(row.file, row.size, len(row.texts))
-    return _build_document(pdf, row.texts, document.subject[document.prevails], document.prevails)
+    return _build_document(FinishedPdf(row.file, row.size, len(row.texts)), row.texts, subject, language)
 
 
 def require_stored_pdf(session: Session, document: Document) -> None:
@@ -97,7 +95,8 @@ def require_typed_text(*documents: Document) -> None:
 
 
 def _make_missing_error() -> ValidationError:
-    return ValidationError([FieldError("file", msg("The file is no longer available. Upload it again."))])
+    message = msg("The file is no longer available. Upload it again.")
+    return ValidationError([FieldError("file", message)], message)
 
 
 def _build_document(

@@ -1,18 +1,74 @@
 """A letter that is a finished PDF: its upload, its replacement and what it refuses."""
 
+import html
+import io
+import re
+from dataclasses import replace
+
+import pikepdf
 import pytest
 
 from portal import db
+from portal.core.errors import Conflict, NotFound, ValidationError
+from portal.drafting import service as drafting
+from portal.drafting import working_copy
+from portal.drafting.discussion import comments, proposals
+from portal.drafting.finished_pdf import build_pdf_document
+from portal.drafting.imports import reader
+from portal.drafting.models import RevisionKind
+from portal.drafting.readiness.service import check_working_copy
+from portal.drafting.readiness.signatory_checks import check_typed_signatories
+from portal.drafting.text.edits import make_rewording
+from portal.drafting.visibility import Audience
+from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.ops.backup.file_refs import list_required_digests
+from portal.sending.drafts import copy_letter
+from portal.signoffs.corrections import edits
 from portal.web.installation import current_installation
-from tests.support.pdf_files import make_pdf
-from tests.support.scenarios.finished_pdf import publish_pdf
+from tests.sending.review_page import site  # noqa: F401  # a fixture
+from tests.sending.secretary import Secretary
+from tests.support.pdf_files import build_pdf, make_pdf, save_pdf
+from tests.support.scenarios.finished_pdf import get_versions, publish_pdf, upload_pdf
+from tests.support.scenarios.office import LETTER
 
 
 @pytest.fixture
 def files(app):
     with app.app_context():
         return current_installation().files
+
+
+@pytest.fixture
+def user(site):  # noqa: F811  # the imported fixture
+    return Secretary(site)
+
+
+@pytest.fixture
+def same_text(monkeypatch):
+    """Skip the sandbox: every file was signed, and has the same text and a scanned second page."""
+    texts = (("Please keep the fees as they are.",), ())
+    monkeypatch.setattr(reader, "clean_pdf", lambda data: CleanedPdf(data, texts, had_signature=True))
+
+
+def as_upload(data, name="letter.pdf"):
+    return io.BytesIO(data), name
+
+
+def load_draft(office, letter_id=None):
+    return db.read(working_copy.parse_working_copy, office.staff, letter_id=letter_id or office.letter.id)
+
+
+def list_pictures(page):
+    return [html.unescape(url) for url in re.findall(r'src="(/editor/upload.*?)"', page)]
+
+
+def make_covered_pdf():
+    pdf = build_pdf("Nous vous demandons de reporter les frais.")
+    box = pdf.make_stream(b"0 0 200 30 re f", Subtype=pikepdf.Name.Form, BBox=[0, 0, 200, 30])
+    pdf.pages[0].Annots = [
+        pikepdf.Dictionary(Subtype=pikepdf.Name.Square, Rect=[70, 760, 270, 790], F=4, AP={"/N": box})
+    ]
+    return save_pdf(pdf)
 
 
 def test_pdf_replaces_all_languages_and_is_required_in_backups(office, files):
@@ -22,3 +78,127 @@ def test_pdf_replaces_all_languages_and_is_required_in_backups(office, files):
     assert [block.text for block in document.iter_blocks("en")] == [r"Keep the \*fees\*."]
     assert len(files.get(document.pdf.file)) == document.pdf.size
     assert document.pdf.file in db.fetch(list_required_digests)
+
+
+def test_changed_pages_need_confirmation_and_original_is_then_deleted(user, office):
+    user.start(start="upload", file=as_upload(make_covered_pdf()), addressee="Ministry")
+    original, cleaned, _page = list_pictures(user.page)
+    pictures = [user.client.get(url) for url in (original, cleaned)]
+    assert {picture.mimetype for picture in pictures} == {"image/webp"}
+    assert pictures[0].data != pictures[1].data
+    assert user.fields["pdf_language"] == "fr"
+    assert "confirm the changes" in user.submit(422, subject="Fees", pdf_language="en").page
+    assert office.column("SELECT file FROM uploaded_pdf") == []
+    addressee, text = user.submit(confirm_changes="y").read_letter()
+    assert (addressee["names"], text.strip()) == ({"en": "Ministry"}, "# Fees")
+    assert user.client.get(original).status_code == 404
+
+
+def test_oversized_pdf_is_rejected_and_form_is_kept(user):
+    user.start(422, start="upload", file=as_upload(bytes((20 << 20) + 1)), addressee="Ministry")
+    assert "larger than 20 MB" in user.page
+    assert user.fields["addressee"] == "Ministry"
+
+
+@pytest.mark.usefixtures("same_text")
+def test_upload_shows_notices_and_going_back_deletes_it(user):
+    page = user.start(start="upload", file=as_upload(b"one")).page
+    assert "digital signature was removed" in page
+    assert "may be scans: 2." in page
+    assert "Enter a subject." in user.submit(422).page
+    user.submit(200, back="1")
+    assert user.client.get(list_pictures(page)[0]).status_code == 404
+
+
+@pytest.mark.usefixtures("same_text")
+def test_edit_page_replaces_text_with_pdf_and_back(user, office):
+    path, button = f"/drafts/{office.letter.id}/edit", {"import": "review"}
+    user.start(path=path, file=as_upload(b"one"), **button).submit()
+    assert (load_draft(office).pdf.size, load_draft(office).subject) == (3, {"en": "Harbour fees"})
+    user.start(303, path, subject="Frais", pdf_language="fr")
+    user.start(path=path, file=as_upload(b"other")).submit(subject="Tarifs")
+    assert (load_draft(office).pdf.size, load_draft(office).subject) == (5, {"fr": "Tarifs"})
+    user.start(303, path, file=as_upload(LETTER.encode(), "letter.md"), **button)
+    assert load_draft(office).pdf is None
+
+
+@pytest.mark.usefixtures("same_text")
+def test_upload_does_not_overwrite_a_colleagues_change(user, office):
+    user.start(path=f"/drafts/{office.letter.id}/edit", file=as_upload(b"one"), **{"import": "review"})
+    office.edit("keep", "lower")
+    assert "Another user has changed" in user.client.get(user.submit().response.location).text
+    assert load_draft(office).pdf is None
+
+
+@pytest.mark.usefixtures("same_text")
+def test_new_file_with_same_text_is_material_and_can_be_discarded(office, files, user):
+    staff, letter_id = office.staff, office.letter.id
+    sent = upload_pdf(staff, letter_id, make_pdf("One", ""), files)
+    office.send()
+    upload_pdf(staff, letter_id, make_pdf("Two", ""), files)
+    edit = db.read(edits.find_edit, staff, letter_id=letter_id)
+    assert edit.is_material
+    assert "The file was replaced." in user.client.get(f"/drafts/{letter_id}/edited?as=correction").text
+    arguments = {"letter_id": letter_id, "versions": get_versions(staff, letter_id), "note": "Typo."}
+    with pytest.raises(Conflict, match="finished PDF"):
+        db.run(working_copy.publish_revision, staff, kind=RevisionKind.editorial, **arguments)
+    shown = db.read(edits.get_unapplied_changes, staff, view=edit.round).edit_digest
+    db.run(edits.discard_edit, staff, letter_id=letter_id, shown=shown)
+    assert load_draft(office) == sent
+
+
+@pytest.mark.usefixtures("same_text")
+def test_pdf_takes_only_comments_on_the_whole_letter(office, files, user):
+    revision = publish_pdf(office.staff, office.letter.id, b"one", files)
+    target = {"revision_id": revision.id, "language": "en", "audience": Audience.staff}
+    db.run(comments.add_comment, office.staff, place=("", ""), quote="", text="Agreed.", **target)
+    assert "Agreed." in user.client.get(f"/drafts/{office.letter.id}/comments").text
+    with pytest.raises(NotFound):
+        db.run(comments.add_comment, office.staff, place=("page-1", "p1"), quote="", text="No.", **target)
+    change = make_rewording(("", ""), "Harbour fees", "Fees")
+    with pytest.raises(Conflict, match="finished PDF"):
+        db.run(proposals.create_proposals, office.staff, changes=[change], reason="", **target)
+    with pytest.raises(ValidationError, match="finished PDF"):
+        office.edit("fees", "fees\n\nMore text.")
+    with pytest.raises(ValidationError, match="finished PDF"):
+        office.add_translation("ja")
+    for suffix in (".docx", "/word"):
+        assert user.client.get(f"/revisions/{revision.id}{suffix}").status_code == 409
+    checks = db.read(check_working_copy, office.staff, letter_id=office.letter.id)
+    assert [check.code for check in checks] == ["typed_signatories", "competition"]
+
+
+@pytest.mark.usefixtures("same_text")
+def test_revision_must_have_the_recorded_file_and_text(office, files):
+    document = upload_pdf(office.staff, office.letter.id, b"one", files)
+    evidence = replace(document.pdf, file=files.put(b"two"))
+    for other in (replace(document, pdf=evidence), replace(document, sections={"en": ()})):
+        with pytest.raises(ValidationError, match="Upload it again"):
+            db.run(
+                drafting.add_revision, office.staff, office.letter, other, note="", kind=RevisionKind.material
+            )
+
+
+@pytest.mark.usefixtures("same_text")
+def test_copy_for_another_recipient_keeps_the_pdf(office, files):
+    document = upload_pdf(office.staff, office.letter.id, b"one", files)
+    addressee = {"names": {"en": "Port Office"}}
+    copy = db.run(copy_letter, office.staff, addressee=addressee, letter_id=office.letter.id, readdress=True)
+    assert load_draft(office, copy.id) == document
+    assert "readdressed" not in copy.brief
+
+
+@pytest.mark.parametrize(
+    ("ending", "warns"),
+    [
+        ("Yours sincerely,|Sam Lee President and CEO Harbour Association, Inc.|cc: Delta Ltd", False),
+        ("敬具|一般社団法人港湾協会会長山田太郎", False),
+        ("Yours sincerely,|Acme, Inc. Delta Ltd", True),
+        ("以上|株式会社青空|デルタ株式会社", True),
+        ("以上|株式会社青空|株式会社デルタ", True),
+    ],
+)
+def test_list_of_signatories_warns_but_own_signature_does_not(ending, warns):
+    head = ("Harbour Association", "General Counsel Example Group, Inc.", "Please keep the fees as they are.")
+    document = build_pdf_document(CleanedPdf(b"", (head, tuple(ending.split("|")))), "Fees", "en")
+    assert any(check_typed_signatories(document)) is warns

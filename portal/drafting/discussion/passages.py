@@ -37,10 +37,10 @@ def get_language_text(document: Document, language: str) -> ParsedText:
 
 
 def get_passage(document: Document, language: str, place: PassageLocation) -> PassageText:
-    """Return the passage at *place*, or raise `NotFound`."""
+    """Return the passage at *place*, or raise `NotFound`. A finished PDF has none but its subject."""
     text = get_language_text(document, language)
     source = get_passage_source(text, place)
-    if source is None:
+    if source is None or (document.pdf and any(place)):
         raise NotFound
     block = get_block(text, place)
     return PassageText(
@@ -98,6 +98,8 @@ class PassageTracker:
     def get_current_location(self, row: Comment | Proposal) -> PassageLocation | None:
         """Return the passage's location in this revision, or None if it was deleted."""
         place = (row.section_id, row.block_id)
+        if self._revision.document.pdf and any(place):
+            return None
         key = (row.revision_id, row.language, place)
         if key not in self._now:
             ids = self._ids[self._ids.index(row.revision_id) :]

@@ -38,6 +38,7 @@ from portal.drafting.discussion.proposal_queries import (
     get_source_after_change,
     list_proposals,
 )
+from portal.drafting.finished_pdf import NOT_EDITABLE, require_typed_text
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.service import LetterView
 from portal.drafting.text import plain_text
@@ -115,6 +116,7 @@ def create_proposals(
     letter = service.load_letter(session, revision.letter_id)
     service.require_not_abandoned(letter)
     service.require_editable_text(letter)
+    require_typed_text(revision.document)
     settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
     text = get_language_text(revision.document, language)
     reason = clean_comment_text(reason, "reason", may_be_empty=True)
@@ -384,6 +386,8 @@ def _load_texts(
     """Return the change, the published text that it refers to, and the parsed working copy."""
     published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
     copy = working_copy.get_working_copy(session, act, letter_id=letter.id)
+    if letter.pdf_file:
+        raise Conflict(NOT_EDITABLE)
     if row.language not in copy:
         raise Conflict(msg("The letter is not available in this language."))
     return change_from_json(row.change), published, plain_text.parse_source(copy[row.language].text)

@@ -23,13 +23,24 @@ from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Part
 from portal.drafting.imports.reader import ImportedLetter, import_file
 from portal.drafting.imports.service import drop_removal_notice, require_parts
 from portal.drafting.text.validation import list_exceeded_limits
+from portal.lib.pdf.uploads.service import MAX_PDF_BYTES
 from portal.lib.storage.store import FileStore
 from portal.web.context import current_actor
 from portal.web.forms import FORM_ID_FIELD, SEAT_FIELD, Form
 from portal.web.installation import current_temp_files
 from portal.web.parameters import get_upload_name
 
-_PAGE_FIELDS: Final = ("csrf_token", SEAT_FIELD, FORM_ID_FIELD, "detected", "staged_", "part_", "update")
+_PAGE_FIELDS: Final = (
+    "csrf_token",
+    SEAT_FIELD,
+    FORM_ID_FIELD,
+    "detected",
+    "staged_",
+    "part_",
+    "update",
+    "pdf_",
+    "confirm_changes",
+)
 """The prefixes of the fields that the parts page renders itself."""
 _MAX_EDITS: Final = 1_000
 
@@ -39,7 +50,7 @@ def read_upload(name: str = "file") -> tuple[bytes, str] | None:
     upload = request.files.get(name)
     if upload is None or not upload.filename:
         return None
-    return upload.read(MAX_BYTES + 1), get_upload_name(upload)
+    return upload.read(max(MAX_BYTES, MAX_PDF_BYTES) + 1), get_upload_name(upload)
 
 
 def get_upload_store() -> FileStore:
@@ -120,7 +131,7 @@ class ImportForm(Form):
             return None
         self.edits = _read_edits()
         imported = self.import_letter(upload, EditedParts((), self.edits))
-        if self.was_reviewed:
+        if self.was_reviewed and not imported.pdf:
             self.pending = drop_removal_notice(imported)  # An error from here on is shown with the labels.
             imported = self._apply_labels(upload, EditedParts(_read_labels(imported), self.edits))
         if messages := list(list_exceeded_limits(imported.to_document(""))):

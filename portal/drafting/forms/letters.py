@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final, TypeVar
 from urllib.parse import parse_qsl, urlencode
 
 from flask import request
 from flask_babel import lazy_gettext as _l
-from wtforms import FileField, HiddenField, IntegerField, RadioField, SelectField, StringField
-from wtforms.validators import InputRequired, Length, Optional, StopValidation
+from wtforms import BooleanField, FileField, HiddenField, IntegerField, RadioField, SelectField, StringField
+from wtforms.validators import DataRequired, InputRequired, Length, Optional, StopValidation
 from wtforms.widgets import HiddenInput
 
 from portal import db
@@ -17,9 +18,10 @@ from portal.campaigns.service import list_campaigns
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.dates import format_day, to_local_time
-from portal.core.i18n.messages import get_localized_text, msg
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.drafting import search
-from portal.drafting.forms.imports import ImportForm
+from portal.drafting.finished_pdf import list_pdf_notices
+from portal.drafting.forms.imports import ImportForm, get_upload_store
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.imports.languages import DETECTED_LANGUAGES
 from portal.drafting.imports.losses import Body, Loss
@@ -72,7 +74,56 @@ def _label_copy(letter: search.LetterTitle, recipient: Mapping[str, str]) -> str
     return " · ".join(filter(None, parts))
 
 
-class NewLetterForm(ImportForm):
+class LetterFileForm(ImportForm):
+    """An import that may be a finished PDF. The view calls `discard_pdf` once the letter is stored."""
+
+    file = FileField(_l("Letter file"), render_kw={"accept": ",".join(FILE_SUFFIXES)})
+    staged_pdf = HiddenField()
+    """The cleaned file, which waits beside the original so that the pages of both can be shown."""
+    pdf_language = SelectField(_l("Language"), choices=list_language_choices, validate_choice=False)
+    confirm_changes = BooleanField(_l("I have compared these pages and accept the changes"))
+
+    @property
+    def pdf_notices(self) -> list[LazyMessage]:
+        return list_pdf_notices(self.pending.pdf) if self.pending and self.pending.pdf else []
+
+    def confirm_import(self, upload: tuple[bytes, str] | None) -> ImportedLetter | None:
+        """Return the letter as `ImportForm.confirm_import` does, with the user's choices for a PDF."""
+        if "back" in request.form:
+            self.discard_pdf()
+        confirmed = super().confirm_import(upload)
+        imported = confirmed or self.pending
+        if imported is None or imported.pdf is None:
+            return confirmed
+        [(guess, text)] = imported.texts.items()
+        self.pdf_language.data = self.pdf_language.data or guess
+        if confirmed is None:
+            self.staged_pdf.data = get_upload_store().put(imported.pdf.data)
+            return None
+        return replace(
+            confirmed, texts={self.pdf_language.data: text}, confirm_changes=self.confirm_changes.data
+        )
+
+    def discard_pdf(self) -> None:
+        """Delete both staged versions of a PDF. The original holds everything that cleaning removed."""
+        if self.staged_pdf.data:
+            for field in (self.staged_file, self.staged_pdf):
+                get_upload_store().remove(field.data or "")
+
+
+class PdfLetterForm(LetterFileForm):
+    """What can be changed in a letter that is a finished PDF."""
+
+    subject = StringField(
+        _l("Subject"), validators=[DataRequired(_l("Enter a subject.")), Length(max=MAX_SUBJECT)]
+    )
+
+    def detect_values(self, _imported: ImportedLetter) -> dict[str, str]:
+        """Suggest no subject, so that the letter keeps its own."""
+        return {"subject": ""}
+
+
+class NewLetterForm(LetterFileForm):
     """A letter as pasted text, as a file, from the template, or as a copy of an earlier letter.
 
     A browser also submits the fields of the options that are not selected. ``start`` decides which count.
@@ -95,7 +146,6 @@ class NewLetterForm(ImportForm):
     """Set if ``text`` is in the editing format. The editor does not resubmit a text that is shown again."""
     paste_notices = HiddenField()
     """What pasting into the editor changed, as URL-encoded pairs of a `Loss` and the affected text."""
-    file = FileField(_l("Letter file"), render_kw={"accept": ",".join(FILE_SUFFIXES)})
     copy = SelectField(_l("Earlier letter"), validators=[Optional()], validate_choice=False)
     subject = StringField(_l("Subject"), validators=[Length(max=MAX_SUBJECT)])
 
@@ -162,7 +212,11 @@ class NewLetterForm(ImportForm):
     def validate_subject(self, field: StringField) -> None:
         """Require a subject once the user has been asked for one."""
         if self.was_reviewed and not (field.data or "").strip():
-            raise StopValidation(_l("Enter a subject, or label one block as the subject."))
+            raise StopValidation(
+                _l("Enter a subject.")
+                if self.staged_pdf.data
+                else _l("Enter a subject, or label one block as the subject.")
+            )
 
 
 def _read_pairs(field: HiddenField, kind: type[_Code]) -> list[tuple[_Code, str]]:
@@ -179,10 +233,9 @@ def _read_pairs(field: HiddenField, kind: type[_Code]) -> list[tuple[_Code, str]
 def build_edit_form(languages: Iterable[str]) -> Any:
     """Build a form class with, for each language, the text and the base version and text for merging."""
 
-    class EditForm(ImportForm):
+    class EditForm(LetterFileForm):
         """The working copy in all languages."""
 
-        file = FileField(_l("Word, Markdown or text file"), render_kw={"accept": ",".join(FILE_SUFFIXES)})
         image = FileField(_l("PNG or JPEG file"), render_kw={"accept": "image/png,image/jpeg"})
         image_description = StringField(_l("Description of the image (printed as its caption)"))
         paste_notices = HiddenField()

@@ -114,8 +114,9 @@ def replace_letter(
     copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
     subjects = {code: SourceParser(stored.text).subject or "" for code, stored in copy.items()}
     document = imported.to_document(get_localized_text(subjects, next(iter(imported.texts))))
-    working_copy.replace_working_copy(session, act, letter_id=letter_id, document=document, versions=versions)
+    service.lock_letter_campaign(session, letter_id)
     _store_files(session, act, imported, document, files)
+    working_copy.replace_working_copy(session, act, letter_id=letter_id, document=document, versions=versions)
     doubts = [(block.part, block.text) for block in imported.assignments if block.is_doubtful]
     losses = list_losses(imported.notices)
     record_import(session, act, letter_id=letter_id, losses=losses, doubts=doubts, replaces_text=True)

@@ -79,6 +79,7 @@ GENERAL_CHECKS: Final = frozenset(
     {"annexes", "slots", TYPED_SIGNATORIES, "paragraphs", "languages", "numbers", "deadlines", "competition"}
 )
 """The checks for a letter on any subject. The others apply only to the AI and copyright template."""
+_PDF_CHECKS: Final = frozenset({TYPED_SIGNATORIES, "competition"})
 
 
 def run_readiness_checks(given: ReadinessInput) -> tuple[CheckResult, ...]:
@@ -87,6 +88,8 @@ def run_readiness_checks(given: ReadinessInput) -> tuple[CheckResult, ...]:
     items: list[CheckResult] = []
     for code, success_message, run_check in CHECKS:
         if given.brief is None and code not in GENERAL_CHECKS:
+            continue
+        if given.document.pdf and code not in _PDF_CHECKS:
             continue
         items += _deduplicate(run_check(context)) or [CheckResult(code, Severity.good, success_message)]
     return tuple(items)

@@ -7,6 +7,7 @@ from typing import Final
 
 from portal.core.i18n.messages import msg
 from portal.drafting.imports.ending import find_typed_signatories
+from portal.drafting.imports.pdf_signatories import find_pdf_signatories
 from portal.drafting.readiness.context import CheckResult, Severity
 from portal.drafting.text.document import Document
 
@@ -17,8 +18,9 @@ _MAX_QUOTED_LINES: Final = 12
 
 def check_typed_signatories(document: Document) -> Iterator[CheckResult]:
     """Quote what looks like a signature block or a list of signatories, once for each language."""
+    find_lines = find_pdf_signatories if document.pdf else find_typed_signatories
     for language in document.languages:
-        if lines := find_typed_signatories(document.sections[language]):
+        if lines := find_lines(document.sections[language]):
             message = msg(
                 "The text seems to contain a typed signature or list of signatories: “%(lines)s”. It will "
                 "be printed as it is, whoever signs. The actual signatories are added automatically.",

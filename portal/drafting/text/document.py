@@ -196,7 +196,8 @@ class Document:
 
     def get_section_titles(self, language: str) -> dict[str, str]:
         """Return the headings by section id. The subject stands for the text before the first heading."""
-        return {section.id: section.heading or self.subject[language] for section in self.sections[language]}
+        sections = self.sections[language][:1] if self.pdf else self.sections[language]
+        return {section.id: section.heading or self.subject[language] for section in sections}
 
     def shows_file(self, file: str) -> bool:
         """Return True if *file* is the digest of the finished PDF or of an image in the body."""

@@ -92,7 +92,8 @@ class RedlineRow:
     ``kind`` is ``subject``, ``heading`` or a `BlockKind`; a line of kind ``cell`` is a whole table row. For a
     moved passage, ``other`` is the origin on the line at its new position, and the destination on the line at
     its old position. ``level`` is a list item's level, and ``restyled`` means that the kind or level changed.
-    ``images`` holds the old and the new version's image.
+    ``images`` holds the old and the new version's image. ``file_replaced`` is set on the subject's line if
+    the versions differ in their finished PDF.
     """
 
     section_id: str
@@ -103,6 +104,7 @@ class RedlineRow:
     level: int = 0
     restyled: bool = False
     images: tuple[BodyImage | None, BodyImage | None] = (None, None)
+    file_replaced: bool = False
 
     @property
     def is_new(self) -> bool:
@@ -117,6 +119,8 @@ class RedlineRow:
     @property
     def note(self) -> LazyMessage | None:
         """A message giving the origin or destination of a moved passage or noting a new style or image."""
+        if self.file_replaced:
+            return msg("The file was replaced. Only its text is compared here, so check the letter too.")
         if None not in self.images and self.images[0] != self.images[1]:
             return msg("Image replaced.")
         if self.other is None:
@@ -153,7 +157,10 @@ def compare_documents(old: Document, new: Document, language: str) -> tuple[Redl
     A document that lacks the language is treated as empty.
     """
     before, after = _Side(old, language), _Side(new, language)
-    return tuple(_Comparison(before, after).lines())
+    rows = list(_Comparison(before, after).lines())
+    if old.pdf != new.pdf and rows:
+        rows[0] = replace(rows[0], change=DiffKind.changed, file_replaced=True)
+    return tuple(rows)
 
 
 def group_redline_rows(lines: Sequence[RedlineRow]) -> tuple[RedlineGroup, ...]:

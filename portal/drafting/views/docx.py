@@ -27,6 +27,7 @@ from portal.drafting.docx import importer, package, reader, writer
 from portal.drafting.docx.accepted_text import ImportedChange
 from portal.drafting.docx.reader import DocxImportResult
 from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
+from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.forms.imports import get_upload_store
 from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.text.document import Document, list_body_images
@@ -93,6 +94,7 @@ def send_word_file(
         document, metadata = text.document, DocxMetadata(letter.number, text.number, text.published_at)
     else:
         document, metadata = text, DocxMetadata(letter.number, 0, current_actor().at)
+    require_typed_text(document)
     files = current_installation().files
     body_images = list_body_images(chain(*document.sections.values()))
     data = writer.write_docx(
@@ -120,6 +122,7 @@ def word(revision_id: str) -> ResponseReturnValue:
     """Upload a Word file and preview its contents. Nothing is proposed until the user confirms."""
     act, form = current_actor(), WordUploadForm()
     revision = db.read(service.get_revision, act, revision_id=revision_id)
+    require_typed_text(revision.document)
     upload = request.files.get("file")
     if form.validate_on_submit():
         data = upload.read(package.MAX_BYTES + 1) if upload is not None else b""

@@ -26,8 +26,8 @@ from portal.drafting.imports.comparison import record_differences
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.losses import summarize_losses
 from portal.drafting.imports.markdown import repair_pasted_lines
-from portal.drafting.imports.reader import fit_to_model, read_text
-from portal.drafting.imports.service import list_import_notices, record_import
+from portal.drafting.imports.reader import ImportedLetter, fit_to_model, read_text
+from portal.drafting.imports.service import list_import_notices, record_import, set_subject
 from portal.drafting.prosemirror import sections_to_json
 from portal.drafting.readiness.service import check_working_copy
 from portal.drafting.service import LetterView
@@ -40,6 +40,7 @@ from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.text.validation import check_block_text
 from portal.drafting.views.base import bp
 from portal.drafting.views.docx import send_word_file
+from portal.drafting.views.finished_pdf import edit_pdf_letter, get_continue_url, replace_with_upload
 from portal.drafting.views.wizard import is_autosave_request
 from portal.drafting.working_copy import StaleTextError, WorkingCopyText
 from portal.web.access import route
@@ -67,13 +68,22 @@ def edit(letter_id: str) -> ResponseReturnValue:
     other_editors = db.run(working_copy.record_presence, act, letter_id=letter_id)
     if is_polling_request():
         return render_template("drafting/beside.html", letter=view, other_editors=other_editors)
+    # An editor that was opened before the PDF was uploaded gets the usual conflict, and keeps its text.
+    if view.pdf_file and not any(name.startswith("text_") for name in request.form):
+        return edit_pdf_letter(view, view.pdf_file)
+    return _edit_text(act, view, other_editors)
+
+
+def _edit_text(
+    act: Actor, view: LetterView, other_editors: Collection[working_copy.ActiveEditor]
+) -> ResponseReturnValue:
     _require_same_languages(view)
     form = build_edit_form(view.languages)()
     context: dict[str, Any] = {}
     if request.method == "GET":
         context = _load_into_form(view, form)
         if request.args.get("as") == "docx" and not context["problems"]:
-            return send_word_file(view, db.read(working_copy.parse_working_copy, act, letter_id=letter_id))
+            return send_word_file(view, db.read(working_copy.parse_working_copy, act, letter_id=view.id))
     elif "preview" in request.form:
         context["preview"] = {
             code: _build_preview(form[f"text_{code}"].data or "") for code in view.languages
@@ -81,18 +91,15 @@ def edit(letter_id: str) -> ResponseReturnValue:
     elif "merge" in request.form:
         context["merged"] = _merge_into_form(view, form)
     elif "import" in request.form:
-        context = _import_into_form(view, form)
-        if form.pending and "imported" not in context:
-            page = render_template(
-                "drafting/parts.html", letter=view, form=form, problems=context.get("rejected", ())
-            )
-            return page, 422 if context or form.errors else 200
+        response, context = _import_upload(view, form)
+        if response:
+            return response
     elif form.validate_on_submit():
         context = _add_image_to_form(view, form) if "add_image" in request.form else {}
         context = context or _try_save(act, view, form)
         if not context and not is_autosave_request():
             return _continue_after_save(act, view, form)
-    copy = db.read(working_copy.get_working_copy, act, letter_id=letter_id)
+    copy = db.read(working_copy.get_working_copy, act, letter_id=view.id)
     context |= {"copy": copy, "other_editors": other_editors, "is_autosave": is_autosave_request()}
     choices = list_language_choices(view.languages)
     page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
@@ -109,10 +116,7 @@ def _require_same_languages(view: LetterView) -> None:
 def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
     """Perform the submit button's action, after the form has been saved."""
     if "continue" in request.form:
-        # Only a published text can be in a signing round, where a change may count as a correction.
-        return redirect(
-            url_for("signoffs.edited" if view.latest else "sending.review", letter_id=view.id), 303
-        )
+        return redirect(get_continue_url(view), 303)
     if "publish" in request.form:
         return redirect(url_for("drafting.publish", letter_id=view.id), 303)
     if "languages" in request.form:
@@ -146,22 +150,37 @@ def _load_into_form(view: LetterView, form: Any) -> dict[str, Any]:
     return {"problems": _find_publish_errors(view.id), "notices": list_import_notices(view)}
 
 
-def _import_into_form(view: LetterView, form: Any) -> dict[str, Any]:
-    """Replace the form's text with the uploaded file's, without saving, once its parts are confirmed."""
-    try:
-        if (imported := form.confirm_import(form.read_file())) is None:
-            return {}
-        texts = dict(imported.texts)
-        if len(texts) == len(view.languages) == 1:
-            texts = dict(zip(view.languages, texts.values(), strict=True))
-        if unknown := [code for code in texts if code not in view.languages]:
-            message = msg(
-                "The file is in %(language)s. Add that language to the letter first.",
-                language=get_localized_language_name(unknown[0]),
-            )
-            raise make_file_error(message)
-    except ValidationError as error:
-        return {"rejected": error.problems}
+def _import_upload(view: LetterView, form: Any) -> tuple[ResponseReturnValue | None, dict[str, Any]]:
+    """Import the uploaded file. Return another page's response, or else the editor's template context."""
+    with form.catch_errors(ValidationError, inline=False):
+        imported = form.confirm_import(form.read_file())
+        if imported and imported.pdf:
+            return replace_with_upload(view, form, _keep_subject(view, form, imported)), {}
+        if imported:
+            return None, _import_into_form(view, form, imported)
+    if not form.pending:
+        return None, {"rejected": form.problems}
+    page = render_template("drafting/parts.html", letter=view, form=form, problems=form.problems)
+    return (page, form.status_code), {}
+
+
+def _keep_subject(view: LetterView, form: Any, imported: ImportedLetter) -> ImportedLetter:
+    """Give a PDF the subject that is in the editor, which may not have been saved."""
+    code = next((code for code in imported.texts if code in view.languages), view.prevails)
+    return set_subject(imported, plain_text.SourceParser(form[f"text_{code}"].data or "").subject or "")
+
+
+def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> dict[str, Any]:
+    """Replace the form's text with the uploaded file's, without saving. Raises `ValidationError`."""
+    texts = dict(imported.texts)
+    if len(texts) == len(view.languages) == 1:
+        texts = dict(zip(view.languages, texts.values(), strict=True))
+    if unknown := [code for code in texts if code not in view.languages]:
+        message = msg(
+            "The file is in %(language)s. Add that language to the letter first.",
+            language=get_localized_language_name(unknown[0]),
+        )
+        raise make_file_error(message)
     _save_images(imported.images.values())
     for code, text in texts.items():
         field = form[f"text_{code}"]

@@ -195,6 +195,9 @@ def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> Respons
     letter = db.run(
         imports.create_imported_letter, act, campaign_id=campaign_id, imported=imported, files=files
     )
+    if imported.pdf:
+        form.discard_pdf()
+        return redirect(url_for("drafting.edit", letter_id=letter.id), 303)
     message = msg("Letter imported. Check the subject, salutation and closing.")
     return flash_and_redirect(message, "drafting.edit", letter_id=letter.id)
 

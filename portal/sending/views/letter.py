@@ -51,6 +51,8 @@ def _start_letter(act: Actor, form: LetterForm) -> str | None:
         flash_problem(
             msg("Any salutation or reference for the earlier recipient was removed. Add new ones if needed.")
         )
+    if letter.pdf_file:
+        flash_problem(msg("The copy has the same PDF. Replace it if its date or recipient must change."))
     if term := db.fetch(copies.find_withheld_term, form.copy.data or ""):
         flash_problem(
             msg("The text mentions “%(name)s”, which is not public. Check it before you send.", name=term)
@@ -63,4 +65,5 @@ def _import_letter(act: Actor, form: LetterForm) -> str | None:
         return None
     files = current_installation().files
     letter = db.run(service.create_letter, act, imported=imported, files=files, **form.get_campaign_values())
+    form.discard_pdf()
     return url_for("sending.signers", letter_id=letter.id)

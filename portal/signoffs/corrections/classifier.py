@@ -41,6 +41,7 @@ class ChangeCategory(StrEnum):
     heading = "heading"
     wording = "wording"
     marks = "marks"
+    pdf = "pdf"
 
 
 BLOCKING_CATEGORIES: Final = frozenset(
@@ -102,6 +103,8 @@ def find_flagged_changes(
 
     *names* holds the names of the members, addressee and product, in any language.
     """
+    if (old.pdf or new.pdf) and old != new:
+        return (FlaggedChange("", "", "", ChangeCategory.pdf, refused=True, before="", after=""),)
     if (old.languages, old.prevails) != (new.languages, new.prevails):
         before, after = ", ".join([*old.languages, old.prevails]), ", ".join([*new.languages, new.prevails])
         return (

@@ -107,8 +107,8 @@ def get_unapplied_changes(session: Session, act: Actor, *, view: RoundView) -> U
         return UnappliedChanges(True, correction_id, has_edits=True)
     if document.digest in {view.revision_digest, pending and pending.digest}:
         return UnappliedChanges(True, correction_id)
-    has_same_languages = set(document.languages) == set(view.subject)
-    return UnappliedChanges(True, correction_id, True, document.digest if has_same_languages else None)
+    can_discard = document.pdf or set(document.languages) == set(view.subject)
+    return UnappliedChanges(True, correction_id, True, document.digest if can_discard else None)
 
 
 def discard_edit(session: Session, act: Actor, *, letter_id: str, shown: str) -> None:

@@ -56,6 +56,7 @@ CHANGE_CATEGORY_LABELS: Final[Mapping[ChangeCategory, LazyMessage]] = {
     ChangeCategory.structure: msg(
         "Change to an image, a link, a deadline, or the structure, order or numbering of paragraphs"
     ),
+    ChangeCategory.pdf: msg("Change to a PDF letter’s file, subject or language"),
     ChangeCategory.demand: msg("Change to a demand"),
     ChangeCategory.negation: msg("Change involving a negative (such as “not”)"),
     ChangeCategory.figure: msg("Change to a number, date or amount"),
@@ -421,6 +422,8 @@ def _needs_colleague(session: Session, act: Actor, view: RoundView) -> bool:
 
 def describe_flagged_change(finding: FlaggedChange) -> LazyMessage:
     """Return a message that describes a flagged change, with the old and new wording."""
+    if finding.carries is ChangeCategory.pdf:
+        return CHANGE_CATEGORY_LABELS[finding.carries]
     if not finding.before and finding.carries in {ChangeCategory.negation, ChangeCategory.force}:
         return msg("Added text: “%(text)s”", text=_truncate(finding.after))
     return msg(
