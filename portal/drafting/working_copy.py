@@ -109,7 +109,7 @@ def save_texts(
             )
         sections = plain_text.SourceParser(submitted).text.sections
         if view.pdf_file and sections:
-            raise ValidationError([FieldError(language, NOT_EDITABLE)])
+            raise ValidationError([FieldError(language, NOT_EDITABLE)], NOT_EDITABLE)
         require_stored_images(session, {language: sections})
         stored = session.get_one(WorkingText, (letter_id, language))
         stored.text, stored.version = submitted, current.version + 1
@@ -271,7 +271,7 @@ def set_languages(
         message = msg("A letter can have up to %(most)s languages.", most=MAX_LANGUAGES)
         raise ValidationError([FieldError("languages", message)])
     if view.pdf_file and len(sources) > 1:
-        raise ValidationError([FieldError("languages", NOT_EDITABLE)])
+        raise ValidationError([FieldError("languages", NOT_EDITABLE)], NOT_EDITABLE)
     if prevails not in sources:
         raise ValidationError(
             [FieldError("prevails", msg("The prevailing language must be one of the letter’s languages."))]
