@@ -60,6 +60,7 @@ EXEMPT_ENDPOINTS = {
             "correspondence.letter_preview",
             "correspondence.signatory_logo",
             "desk.sign_on_logo",
+            "drafting.upload_picture",
             "members.logo_image",
             "signoffs.image",
             "signoffs.link_image",
