@@ -78,7 +78,7 @@ class MetadataPreservingWriter(IncrementalPdfFileWriter):
     def find_page_for_modification(self, page_ix: int) -> Any:
         """Put a finished PDF's signature fields on the last page, so that no uploaded page is rewritten."""
         is_appended = find_appended_offset(self.input_stream.getvalue())
-        return super().find_page_for_modification(-1 if is_appended else page_ix)
+        return super().find_page_for_modification(-1 if is_appended else page_ix)  # type: ignore[no-untyped-call]  # pyHanko leaves it untyped
 
 
 class FixedTimeSigner(PdfSigner):

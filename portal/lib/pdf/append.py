@@ -113,7 +113,7 @@ def check_appendable(data: bytes) -> None:
     canvas = PdfCanvas(PdfMetadata("", "", "en", datetime.fromtimestamp(0, UTC)))
     canvas.next_page()
     try:
-        reader = PdfFileReader(io.BytesIO(append_pages(data, canvas.finish())), strict=True)
+        reader: Any = PdfFileReader(io.BytesIO(append_pages(data, canvas.finish())), strict=True)
         reader.find_page_for_modification(-1)
     except MemoryError:
         raise
