@@ -19,10 +19,13 @@ from portal.core.permissions import Permission
 from portal.drafting.models import UploadedPdf
 from portal.drafting.text.document import Block, BlockKind, Document, FinishedPdf, Section
 from portal.drafting.text.inline import escape_inline
-from portal.lib.pdf.uploads.service import CleanedPdf
+from portal.lib.pdf.uploads.service import UNPRINTED_MARK, CleanedPdf
 from portal.lib.storage.store import FileStore
+from portal.notifications.content.composition import MAX_ATTACHMENT_BYTES
 
 NOT_EDITABLE = msg("This letter is a finished PDF. Its text can be changed only by replacing the file.")
+_APPENDED_BYTES = 300_000
+"""An allowance for the appended pages and the seal."""
 
 
 class UnconfirmedPagesError(ValidationError):
@@ -38,20 +41,31 @@ class UnconfirmedPagesError(ValidationError):
 
 def build_pdf_document(cleaned: CleanedPdf, subject: str, language: str) -> Document:
     """Return the document for a cleaned file. No I/O."""
-    pdf = FinishedPdf(digest_bytes(cleaned.data), len(cleaned.data), len(cleaned.texts))
+    pdf = FinishedPdf(digest_bytes(cleaned.data), len(cleaned.data), len(cleaned.texts), cleaned.paper)
     return _build_document(pdf, cleaned.texts, subject, language)
 
 
 def list_pdf_notices(cleaned: CleanedPdf) -> list[LazyMessage]:
     """Return what staff must be told about an upload, apart from its changed pages."""
     removed = msg("The file’s digital signature was removed. The letter is sealed when it is issued.")
-    scans = [str(number) for number, paragraphs in enumerate(cleaned.texts, 1) if not paragraphs]
+    scans = [
+        str(number)
+        for number, paragraphs in enumerate(cleaned.texts, 1)
+        if all(text.startswith(UNPRINTED_MARK) for text in paragraphs)
+    ]
     unchecked = msg(
         "No text was found on these pages, which may be scans: %(pages)s. They cannot be checked for "
         "signatories or withheld names, so read them yourself.",
         pages=", ".join(scans),
     )
-    return [notice for notice, applies in ((removed, cleaned.had_signature), (unchecked, scans)) if applies]
+    large = msg(
+        "The issued letter may be too large to email, because the limit is %(limit)s MB. "
+        "Upload a smaller PDF, or deliver the letter another way.",
+        limit=MAX_ATTACHMENT_BYTES // 1_000_000,
+    )
+    is_large = len(cleaned.data) + _APPENDED_BYTES > MAX_ATTACHMENT_BYTES
+    notices = ((removed, cleaned.had_signature), (unchecked, scans), (large, is_large))
+    return [notice for notice, applies in notices if applies]
 
 
 def store_pdf(
@@ -62,7 +76,9 @@ def store_pdf(
     if cleaned.changed_pages and not confirm_changes:
         raise UnconfirmedPagesError(cleaned.changed_pages)
     file, texts = files.put(cleaned.data), [list(page) for page in cleaned.texts]
-    db.insert_if_absent(session, UploadedPdf, "file", file=file, size=len(cleaned.data), texts=texts)
+    db.insert_if_absent(
+        session, UploadedPdf, "file", file=file, size=len(cleaned.data), texts=texts, paper=cleaned.paper
+    )
 
 
 def is_stored_pdf(session: Session, file: str) -> bool:
@@ -79,7 +95,9 @@ def load_pdf_document(session: Session, file: str, subject: str, language: str) 
     """Return the document for the stored PDF *file*. No access check. Raises `ValidationError`."""
     if (row := session.get(UploadedPdf, file)) is None:
         raise _make_missing_error()
-    return _build_document(FinishedPdf(row.file, row.size, len(row.texts)), row.texts, subject, language)
+    return _build_document(
+        FinishedPdf(row.file, row.size, len(row.texts), row.paper), row.texts, subject, language
+    )
 
 
 def require_stored_pdf(session: Session, document: Document) -> None:

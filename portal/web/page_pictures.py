@@ -61,7 +61,7 @@ def _send_picture(
         return Response(status=304, headers=headers)
     if (pictures := _find_cached(digest, batch, width)) is None:
         if not _admission.acquire(blocking=False):
-            return Response(status=429, headers={"Retry-After": "1"})
+            return Response(status=429, mimetype="image/webp", headers={"Retry-After": "1"})
         try:
             pictures = _render_batch(digest, load_bytes, batch, width)
         except UnusablePdfError as error:

@@ -44,7 +44,8 @@ def _is_authenticated() -> bool:
 
 def log_rejected_request(response: Response) -> Response:
     """Log the request if it was rejected. Runs after each request."""
-    if _should_log(response.status_code):
+    # A page picture is answered with 429 while the renderer is busy, which is routine.
+    if _should_log(response.status_code) and response.mimetype != "image/webp":
         is_authenticated = _is_authenticated()
         record = {
             "at": datetime.now(UTC).isoformat(timespec="milliseconds"),

@@ -5,7 +5,6 @@ import io
 import re
 from dataclasses import replace
 
-import pikepdf
 import pytest
 
 from portal import db
@@ -13,7 +12,7 @@ from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
-from portal.drafting.finished_pdf import build_pdf_document
+from portal.drafting.finished_pdf import build_pdf_document, list_pdf_notices
 from portal.drafting.imports import reader
 from portal.drafting.models import RevisionKind
 from portal.drafting.readiness.service import check_working_copy
@@ -27,7 +26,7 @@ from portal.signoffs.corrections import edits
 from portal.web.installation import current_installation
 from tests.sending.review_page import site  # noqa: F401  # a fixture
 from tests.sending.secretary import Secretary
-from tests.support.pdf_files import build_pdf, make_pdf, save_pdf
+from tests.support.pdf_files import make_covered_pdf, make_pdf
 from tests.support.scenarios.finished_pdf import get_versions, publish_pdf, upload_pdf
 from tests.support.scenarios.office import LETTER
 
@@ -62,19 +61,10 @@ def list_pictures(page):
     return [html.unescape(url) for url in re.findall(r'src="(/editor/upload.*?)"', page)]
 
 
-def make_covered_pdf():
-    pdf = build_pdf("Nous vous demandons de reporter les frais.")
-    box = pdf.make_stream(b"0 0 200 30 re f", Subtype=pikepdf.Name.Form, BBox=[0, 0, 200, 30])
-    pdf.pages[0].Annots = [
-        pikepdf.Dictionary(Subtype=pikepdf.Name.Square, Rect=[70, 760, 270, 790], F=4, AP={"/N": box})
-    ]
-    return save_pdf(pdf)
-
-
 def test_pdf_replaces_all_languages_and_is_required_in_backups(office, files):
     office.add_translation("ja")
     document = publish_pdf(office.staff, office.letter.id, make_pdf("Keep the *fees*.", ""), files).document
-    assert (document.subject, document.pdf.pages) == ({"en": "Harbour fees"}, 2)
+    assert (document.subject, document.pdf.pages, document.pdf.paper) == ({"en": "Harbour fees"}, 2, "a4")
     assert [block.text for block in document.iter_blocks("en")] == [r"Keep the \*fees\*."]
     assert len(files.get(document.pdf.file)) == document.pdf.size
     assert document.pdf.file in db.fetch(list_required_digests)
@@ -86,12 +76,22 @@ def test_changed_pages_need_confirmation_and_original_is_then_deleted(user, offi
     pictures = [user.client.get(url) for url in (original, cleaned)]
     assert {picture.mimetype for picture in pictures} == {"image/webp"}
     assert pictures[0].data != pictures[1].data
+    assert "To keep a stamp" in user.page
     assert user.fields["pdf_language"] == "fr"
     assert "confirm the changes" in user.submit(422, subject="Fees", pdf_language="en").page
     assert office.column("SELECT file FROM uploaded_pdf") == []
     addressee, text = user.submit(confirm_changes="y").read_letter()
     assert (addressee["names"], text.strip()) == ({"en": "Ministry"}, "# Fees")
     assert user.client.get(original).status_code == 404
+
+
+@pytest.mark.parametrize(
+    ("size", "text", "expected"),
+    [(6_900_000, "Dear Sir", "too large to email"), (1, "ⓘ Logo", "may be scans")],
+)
+def test_large_file_and_described_scan_each_get_one_notice(size, text, expected):
+    [notice] = list_pdf_notices(CleanedPdf(bytes(size), ((text,),)))
+    assert expected in notice.render("en")
 
 
 def test_oversized_pdf_is_rejected_and_form_is_kept(user):
@@ -192,6 +192,7 @@ def test_copy_for_another_recipient_keeps_the_pdf(office, files):
     ("ending", "warns"),
     [
         ("Yours sincerely,|Sam Lee President and CEO Harbour Association, Inc.|cc: Delta Ltd", False),
+        ("Yours sincerely,|Harbour Association|ⓘ Logo: HA, Inc.", False),
         ("敬具|一般社団法人港湾協会会長山田太郎", False),
         ("Yours sincerely,|Acme, Inc. Delta Ltd", True),
         ("以上|株式会社青空|デルタ株式会社", True),

@@ -22,6 +22,14 @@ def build_pdf(*page_texts: str) -> pikepdf.Pdf:
     return pdf
 
 
+def make_covered_pdf() -> bytes:
+    """Return a page in French with a box over its text, which cleaning removes."""
+    pdf = build_pdf("Nous vous demandons de reporter les frais.")
+    box = pdf.make_stream(b"0 0 200 30 re f", Subtype=Name.Form, BBox=[0, 0, 200, 30])
+    pdf.pages[0].Annots = [Dictionary(Subtype=Name.Square, Rect=[70, 760, 270, 790], F=4, AP={"/N": box})]
+    return save_pdf(pdf)
+
+
 def save_pdf(pdf: pikepdf.Pdf, **options) -> bytes:
     output = io.BytesIO()
     pdf.save(output, static_id=True, fix_metadata_version=False, **options)

@@ -8,6 +8,7 @@ from flask import Flask
 
 from portal.core.errors import NotFound
 from portal.web import page_pictures
+from portal.web.security_log import log_rejected_request
 
 
 @pytest.fixture(autouse=True)
@@ -55,3 +56,9 @@ def test_busy_renderer_serves_only_cached_pictures(monkeypatch):
     fetch(1)
     monkeypatch.setattr(page_pictures, "_admission", threading.Semaphore(0))
     assert [fetch(1, digest).status_code for digest in "ab"] == [200, 429]
+
+
+def test_busy_renderer_is_not_a_security_event(monkeypatch, caplog):
+    monkeypatch.setattr(page_pictures, "_admission", threading.Semaphore(0))
+    assert log_rejected_request(fetch(1)).status_code == 429
+    assert caplog.records == []

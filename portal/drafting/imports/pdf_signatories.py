@@ -10,6 +10,7 @@ from typing import Final
 from portal.drafting.imports import conventions
 from portal.drafting.text.document import Section
 from portal.drafting.text.inline import to_plain_text
+from portal.lib.pdf.uploads.service import UNPRINTED_MARK
 
 _ORGANIZATION_NAME: Final = re.compile(
     r"株式会社(?!株式)\w{2}"
@@ -47,4 +48,4 @@ def _starts_signatures(text: str) -> bool:
 
 def _ends_signatures(text: str) -> bool:
     labels = (conventions.COPY_LABEL, conventions.ENCLOSURE_LABEL, conventions.NOTE_LABEL)
-    return any(label.match(text) for label in labels)
+    return text.startswith(UNPRINTED_MARK) or any(label.match(text) for label in labels)

@@ -156,6 +156,8 @@ class FinishedPdf:
     file: str
     size: int
     pages: int
+    paper: str = ""
+    """``a4`` or ``letter``, which the appended pages then use. Empty for any other size."""
 
 
 @dataclass(frozen=True)

@@ -124,8 +124,8 @@ class LayoutContext:
 
     @property
     def size(self) -> tuple[float, float]:
-        """The paper's width and height in points. The default is A4."""
-        return SIZES[self.record.get("paper") or "a4"]
+        """The paper's width and height in points. A finished PDF's paper prevails. The default is A4."""
+        return SIZES[self.record.get("pdf", {}).get("paper") or self.record.get("paper") or "a4"]
 
     @cached_property
     def frame(self) -> PageFrame:

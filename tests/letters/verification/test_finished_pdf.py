@@ -127,7 +127,7 @@ def test_letter_compressed_by_another_zlib_is_genuine(monkeypatch):
 
 
 @pytest.mark.rendering
-@pytest.mark.parametrize(("language", "digest"), [("en", "cbcab1487dd97e60"), ("ja", "9c492733333ab532")])
+@pytest.mark.parametrize(("language", "digest"), [("en", "7ec08ee576cdfff6"), ("ja", "eb7214758bb0e632")])
 def test_output_is_pinned(language, digest):
     """Once layout 8 is released, a change to these digests makes genuine letters look forged."""
     projection, schedule = project(language=language)
@@ -209,3 +209,13 @@ def test_file_that_cannot_be_sealed_is_detected(data):
     check_appendable(APPROVED)
     with pytest.raises(ValueError, match="cannot be appended"):
         check_appendable(data)
+
+
+@pytest.mark.parametrize(
+    ("uploaded", "setting", "width"), [("letter", "a4", 612), ("a4", "letter", 595), ("", "letter", 612)]
+)
+def test_appended_pages_use_the_paper_of_the_upload(uploaded, setting, width):
+    projection, schedule = project()
+    record = projection | {"paper": setting, "pdf": projection["pdf"] | {"paper": uploaded}}
+    with pypdfium2.PdfDocument(render(record, schedule)) as pdf:
+        assert round(pdf.get_page_size(2)[0]) == width

@@ -94,6 +94,20 @@ def test_only_ordinary_links_and_bookmarks_keep_their_targets():
     assert b"SECRET" not in data
 
 
+def test_descriptions_are_extracted_unless_a_page_prints_them():
+    pdf = build_pdf("Fees: see guild.example")
+    for url in ("https://guild.example/", "https://news.example/Aoba%20Books"):
+        annotate(pdf, 0, Name.Link, A=Dictionary(S=Name.URI, URI=url))
+    pdf.Root.Outlines = Dictionary(First=Dictionary(Title="Fees", Next=Dictionary(Title="Delta")))
+    tag = Dictionary(S=Name.Figure, Alt="青葉\0", ActualText="Kumo", E="Phare", T="SECRET")
+    pdf.Root.StructTreeRoot = Dictionary(K=[tag, Dictionary(Alt=b"\xef\xbb\xbfKumo\xff")])
+
+    cleaned = clean_pdf(save_pdf(pdf))
+
+    assert cleaned.texts[0][1:] == ("ⓘ Delta | Kumo | Phare | news.example/Aoba Books | 青葉",)
+    assert b"SECRET" not in cleaned.data
+
+
 def test_uncovered_word_and_unapplied_redaction_are_reported():
     pdf = build_pdf("Same", "it", "Marked")
     annotate(pdf, 1, Name.Square, (70, 765, 80, 782), AP=Dictionary(N=make_form(pdf, "1 g 0 0 200 20 re f")))

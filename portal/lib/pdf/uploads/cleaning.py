@@ -9,6 +9,7 @@ import io
 import re
 from collections.abc import Iterator
 from typing import Any, Final
+from urllib.parse import unquote
 
 from pikepdf import Array, Dictionary, Name, NameTree, ObjectStreamMode, Stream, String
 
@@ -26,7 +27,7 @@ _ALLOWED_KEYS: Final = {
     "/Interpolate /SMask /SMaskInData /Matte",
     "removed": "/Length",
 }
-_PRIVATE_KEYS: Final = {"/Metadata", "/PieceInfo", "/LastModified", "/AF", "/EF", "/AA", "/JS"}
+_PRIVATE_KEYS: Final = {"/Metadata", "/PieceInfo", "/LastModified", "/AF", "/EF", "/AA", "/JS", "/T"}
 """Entries that are removed from the objects without an allowlist, such as fonts and tags."""
 _NAME_MAPS: Final = {"/Font", "/XObject", "/ExtGState", "/ColorSpace", "/Pattern", "/Shading", "/CharProcs"}
 """Dictionaries whose keys the file chooses."""
@@ -71,6 +72,25 @@ def clean_document(pdf: Any) -> bytes:
         output, object_stream_mode=ObjectStreamMode.disable, deterministic_id=True, fix_metadata_version=False
     )
     return output.getvalue()
+
+
+def list_descriptions(pdf: Any) -> list[str]:
+    """Return the text that a viewer can show beside the pages: URLs, bookmarks and the tags' descriptions."""
+    return [
+        re.sub(r"^(https?://|mailto:|tel:)|/$", "", unquote(_decode(value)))
+        if key == "/URI"
+        else _decode(value)
+        for _, node in _walk(pdf.Root)
+        for key in ("/URI", "/Title", "/Alt", "/ActualText", "/E", "/Summary")
+        if isinstance(value := node.get(key), String)
+    ]
+
+
+def _decode(value: String) -> str:
+    try:
+        return str(value)
+    except UnicodeDecodeError:
+        return bytes(value).decode(errors="ignore")
 
 
 def _list_annotations(pdf: Any, page: Any, *subtypes: str) -> list[Any]:

@@ -50,6 +50,12 @@ def extract_paragraphs(page: pdfium.PdfPage) -> list[str]:
     return list(filter(None, map(_join_lines, paragraphs)))
 
 
+def select_unprinted(descriptions: list[str], pages: list[list[str]]) -> list[str]:
+    """Return the distinct *descriptions* that do not repeat the text of the *pages*."""
+    printed = " ".join(paragraph for page in pages for paragraph in page)
+    return sorted(text for text in {_join_lines([text]) for text in descriptions} if text not in printed)
+
+
 def _load_upright_text(page: pdfium.PdfPage) -> pdfium.PdfTextPage:
     """Rotate *page* so that most of its text is upright. PDFium would put sideways lines in reverse order."""
     text_page = page.get_textpage()

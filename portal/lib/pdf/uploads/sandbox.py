@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import io
 import json
+import math
 import sys
 from base64 import b64encode
 from contextlib import closing
-from typing import Any
+from typing import Any, Final
 
 import pypdfium2 as pdfium
 
 from portal.lib.pdf.uploads import rendering
 from portal.lib.pdf.uploads.fonts import BundledFonts
-from portal.lib.pdf.uploads.paragraphs import extract_paragraphs
+from portal.lib.pdf.uploads.paragraphs import extract_paragraphs, select_unprinted
 from portal.lib.sandbox import set_resource_limits
+
+_PAPERS: Final = {"a4": (595, 842), "letter": (612, 792)}
+_PAPER_TOLERANCE: Final = 20  # In points. Scanners are not exact.
 
 
 def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
@@ -34,16 +38,29 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
         had_signature = cleaning.has_signature(pdf)
         changed = cleaning.find_undrawn_comments(pdf)
         cleaned = cleaning.clean_document(pdf)
+        descriptions = cleaning.list_descriptions(pdf)
     texts = []
     for number, (before, after) in enumerate(zip(original, rendering.open_document(cleaned), strict=True), 1):
         with closing(before), closing(after):
             if rendering.looks_different(before, after):
                 changed.add(number)
             texts.append(extract_paragraphs(after))
-        if sum(len(paragraph) for page in texts for paragraph in page) > max_characters:
+        if sum(len(text) for page in (*texts, descriptions) for text in page) > max_characters:
             return {"error": "text"}
     check_appendable(cleaned)
-    return {"data": cleaned, "texts": texts, "changed_pages": sorted(changed), "had_signature": had_signature}
+    return {
+        "data": cleaned,
+        "texts": texts,
+        "changed_pages": sorted(changed),
+        "had_signature": had_signature,
+        "unprinted": select_unprinted(descriptions, texts),
+        "paper": _identify_paper(original),
+    }
+
+
+def _identify_paper(document: pdfium.PdfDocument) -> str:
+    size = sorted(document.get_page_size(0))
+    return next((name for name, known in _PAPERS.items() if math.dist(size, known) < _PAPER_TOLERANCE), "")
 
 
 def _render(data: bytes, numbers: list[int], width: int) -> dict[str, Any]:

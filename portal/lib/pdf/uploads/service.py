@@ -16,6 +16,8 @@ from portal.lib.sandbox import run_sandbox
 
 MAX_PDF_BYTES: Final = 20 << 20
 MAX_PDF_PAGES: Final = 100
+UNPRINTED_MARK: Final = "ⓘ "
+"""Starts a last paragraph with the URLs, bookmarks and image descriptions that no page prints."""
 _MAX_CHARACTERS: Final = 1_000_000
 _CPU_SECONDS: Final = 45
 _MEGABYTES: Final = 512
@@ -47,13 +49,15 @@ class UnusablePdfError(PortalError):
 class CleanedPdf:
     """A cleaned file. ``texts`` has each page's paragraphs, including words that are covered or cropped.
 
-    ``changed_pages`` look different from the upload, and count from 1.
+    ``changed_pages`` look different from the upload, and count from 1. ``paper`` is that of the first page:
+    ``a4``, ``letter``, or empty for any other size.
     """
 
     data: bytes
     texts: tuple[tuple[str, ...], ...]
     changed_pages: tuple[int, ...] = ()
     had_signature: bool = False
+    paper: str = ""
 
 
 def clean_pdf(data: bytes) -> CleanedPdf:
@@ -64,8 +68,12 @@ def clean_pdf(data: bytes) -> CleanedPdf:
     cleaned = b64decode(response["data"])
     if len(cleaned) > 2 * MAX_PDF_BYTES:  # Unpacking object streams makes a file grow.
         raise UnusablePdfError(_ERROR_MESSAGES["complex"])
+    if response["unprinted"]:
+        response["texts"][-1].append(UNPRINTED_MARK + " | ".join(response["unprinted"]))
     texts = tuple(map(tuple, response["texts"]))
-    return CleanedPdf(cleaned, texts, tuple(response["changed_pages"]), response["had_signature"])
+    return CleanedPdf(
+        cleaned, texts, tuple(response["changed_pages"]), response["had_signature"], response["paper"]
+    )
 
 
 def render_pages(data: bytes, numbers: Iterable[int], width: int = 1240) -> list[bytes]:
