@@ -69,7 +69,14 @@ EXEMPT_ENDPOINTS = {
         "an image",
     ),
     **dict.fromkeys(
-        ("campaigns.index", "demo.signer_email", "desk.board", "desk.letter", "signoffs.countersign"),
+        (
+            "campaigns.index",
+            "demo.signer_email",
+            "desk.board",
+            "desk.campaign",
+            "desk.letter",
+            "signoffs.countersign",
+        ),
         "a GET always redirects to another page",
     ),
     "letters.download_by_link": "the issued PDF, always a download",

@@ -28,7 +28,7 @@ from tests.browser.site import Site, Visitor
 from tests.support.tiers import SOAK
 
 _SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")
-_PAGE_PICTURE = re.compile(r"(\.pdf|\.png|/image)\?(.*&)?(page=|thumbnail)")
+_PAGE_PICTURE = re.compile(r"(\.pdf|\.png|/image|/editor/upload)\?(.*&)?(page=|thumbnail)")
 _VOID = {"area", "base", "br", "col", "hr", "img", "input", "link", "meta", "source", "track", "wbr"}
 _STRUCTURAL_ATTRIBUTES = (
     "class",

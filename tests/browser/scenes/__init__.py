@@ -43,6 +43,7 @@ def play_scenes(
         campaigns.show_reservation(director)
         campaigns.show_conflicting_claim(director)
         votes.show_offline_answer(director)
+        votes.show_name_confirmation(director)
         votes.show_correction(director)
         campaigns.show_closing_and_countersigning(director)
     else:
@@ -51,5 +52,6 @@ def play_scenes(
         campaigns.show_revision_changes(director)
         campaigns.show_antitrust_hold(director)
         campaigns.show_status_before_vote(director)
+        campaigns.show_finished_pdf(director)
         first_run.show_setup(director)
     errors.show_server_error(director)

@@ -25,6 +25,7 @@ from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
 from tests.browser.walk import Walker
 from tests.drafting.letters import FINISHED
+from tests.support.pdf_files import make_covered_pdf
 from tests.support.tiers import PATIENCE
 
 WORKS = """作品名,英題,種別,発表年,備考,持分
@@ -162,6 +163,28 @@ def show_vote_opening(director: Director) -> None:
         assert walker.page.locator("[name=part_1]").input_value() == "date"
         walker.page.goto(director.site.url + path)
         check_navigation(walker, walker.page.locator("main button[name=check]").click, f"{path} checked")
+
+    director.run_as("sakura", scene)
+
+
+def show_finished_pdf(director: Director) -> None:
+    """Upload a PDF whose page changes when it is cleaned, then show the pages of its draft."""
+
+    def scene(walker: Walker) -> None:
+        page = walker.page
+        page.goto(director.site.url + "/letters/new")
+        page.locator("[name=addressee]").fill("Harbour Commission")
+        page.locator("[name=start][value=upload]").check()
+        file = {"name": "letter.pdf", "mimeType": "application/pdf", "buffer": make_covered_pdf()}
+        page.locator("main input[name=file]").set_input_files(file)
+        submit = page.locator("main .actions button").first.click
+        check_navigation(walker, submit, "check a PDF", status=200)
+        page.locator("[name=subject]").fill("Frais")
+        page.locator("[name=confirm_changes]").check()
+        check_navigation(walker, submit, "signers of a PDF", status=200)
+        draft = page.url.removeprefix(director.site.url).rpartition("/")[0]
+        for path in (draft, f"{draft}/edit"):
+            walker.visit(path)
 
     director.run_as("sakura", scene)
 

@@ -1,8 +1,10 @@
-"""Scenes during a vote: an offline answer by telephone, and an editorial correction."""
+"""Scenes during a vote: an offline answer by telephone, a corrected name, and an editorial correction."""
 
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
+
+import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import Actor
@@ -12,6 +14,7 @@ from portal.core.permissions import Role
 from portal.drafting import corrections as drafts
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.members.models import Member
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
@@ -105,3 +108,17 @@ def show_correction(director: Director) -> None:
         lambda walker: (walker.visit(f"/rounds/{round_id}/object"), walker.visit(f"/rounds/{round_id}/sign")),
     )
     director.run_as("sakura", lambda walker: walker.visit(f"/rounds/{round_id}"))
+
+
+def show_name_confirmation(director: Director) -> None:
+    """Show the page on which a company that has signed confirms its corrected name, then restore the name."""
+    round_id, act = director.ids("round", "state = 'open'")[0], staff(Role.case_manager)
+    member = db.fetch(members.load_member, director.member_of("naoko"))
+
+    def rename(names: dict[str, str]) -> None:
+        update = sa.update(Member).where(Member.id == member.id).values(names=names)
+        db.run(lambda session, _act: session.execute(update), act)
+
+    rename({"en": "Zephyr Games Inc.", "ja": "株式会社ゼファー"})
+    director.run_as("naoko", lambda walker: walker.visit(f"/rounds/{round_id}/name"))
+    rename(dict(member.names))
