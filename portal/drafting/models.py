@@ -123,7 +123,9 @@ class UploadedPdf(Base):
     )
     size: Mapped[int] = mapped_column(comment="in bytes")
     texts: Mapped[Any] = mapped_column(Json, comment="the extracted paragraphs of each page")
-    paper: Mapped[str] = mapped_column(sa.String(8), server_default="", comment="a4, letter or empty")
+    paper: Mapped[str] = mapped_column(
+        sa.String(8), server_default=sa.text("''"), comment="a4, letter or empty"
+    )
 
 
 class BriefPart(Base):
