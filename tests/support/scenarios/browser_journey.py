@@ -108,9 +108,9 @@ class Journey:
         member.press("Sign in")
         return member
 
-    def sign(self, email, *, works=False, checked=False):
+    def sign(self, email, *, works=False, checked=False, naming="public", subject=""):
         member = self.add_user(email, checked=checked, viewport=PHONE)
-        subject = msg("Please review and sign: %(subject)s", subject="").render(self.language)
+        subject = subject or msg("Please review and sign: %(subject)s", subject="").render(self.language)
         member.open(self.mail.take(email, SIGN_LINK, subject=subject.strip())[0])
         box = member.find_control("Approve and sign").bounding_box()
         assert 0 <= box["y"] <= PHONE["height"] - box["height"], "the button needs scrolling"
@@ -124,7 +124,7 @@ class Journey:
             member.see("The Lighthouse Keeper")
         member.fill("Your job title", "General Counsel")
         self.choose_naming(
-            member, LATE_COMPANY if email == LATE_EMAIL else SIGNERS[email].rpartition(", ")[0]
+            member, LATE_COMPANY if email == LATE_EMAIL else SIGNERS[email].rpartition(", ")[0], naming
         )
         member.press("Approve and sign")
         if not works:
@@ -133,15 +133,17 @@ class Journey:
         member.see("Your answer has been recorded.")
         return member.take_counts()
 
-    def countersign(self, officer, *, subject="", mistype=False, by_email=True):
+    def countersign(
+        self, officer, *, subject="", mistype=False, by_email=True, button="Countersign and issue"
+    ):
         if by_email:
             officer.open(self.mail.take(officer.email, r"https?://\S+/rounds/\w+", subject=subject)[0])
         if mistype:
             officer.enter_credential("Your password", PASSWORD[:-1])
-            officer.press("Countersign and issue")
+            officer.press(button)
             assert officer.problems.pop().startswith("422 ")
         officer.enter_credential("Your password", PASSWORD)
-        officer.press("Countersign and issue")
+        officer.press(button)
         return self._read_letter(officer)
 
     def download(self, secretary):
