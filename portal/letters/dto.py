@@ -91,6 +91,14 @@ class IssueView:
         return bool(self.editions) and is_statement(self.editions[0].projection["addressee"])
 
     @property
+    def editions_differ(self) -> bool:
+        """Whether the recipient edition discloses more than the public one. True if either is not loaded."""
+        if len(self.editions) < 2:
+            return not self.is_statement
+        first, second = ({**view.projection, "edition": None} for view in self.editions)
+        return first != second
+
+    @property
     def supplements(self) -> str | None:
         """For a sealed supplement, the reference of the letter that it supplements."""
         original = self.editions[0].projection.get("supplements") if self.editions else None

@@ -322,6 +322,16 @@ def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_mess
     assert office.received(CC) == []
 
 
+def test_manual_delivery_offers_the_public_edition_only_if_the_editions_differ(office):
+    all_public = office.issued.issue_supplement(3)
+    for issue, differ in ((office.letter, True), (all_public, False)):
+        page = office.client.get(f"/issues/{issue.id}/deliveries/new").text
+        assert issue.editions_differ is differ
+        for phrase in ("Download public edition", "will publish what you file", "PDF, confidential"):
+            assert (phrase in page) is differ
+    assert replace(all_public, editions=all_public.editions[:1]).editions_differ
+
+
 def test_manual_delivery_is_recorded_in_one_form_dated_now_with_optional_slip(office):
     path = f"/issues/{office.letter.id}/deliveries/new"
     form = office.open_form(path)
