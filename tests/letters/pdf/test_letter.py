@@ -244,6 +244,15 @@ def test_last_page_states_whether_the_seal_is_self_made_or_timestamped(seal, exp
     assert ("issuedbyus" in last) == seal["self_made"]
 
 
+@pytest.mark.integration
+@pytest.mark.parametrize(("layout", "expected"), [(7, "(self-made,"), (8, "CN=Seal,O=Rensho")])
+def test_self_made_certificate_is_identified_by_its_own_subject_from_layout_8(layout, expected):
+    record, schedule = make_sample_letter(languages=("en",))
+    record["seal"] |= {"self_made": True, "subject": "CN=Seal,O=Rensho"}
+    pdf = render_letter_pdf({**record, "layout": layout}, schedule)
+    assert expected in strip_whitespace(extract_pdf_pages(pdf)[-1])
+
+
 def test_record_and_schedule_are_embedded_unchanged():
     record, schedule = make_sample_letter(edition="public")
     root = PdfFileReader(io.BytesIO(render_letter_pdf(record, schedule))).root

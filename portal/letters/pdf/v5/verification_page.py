@@ -281,9 +281,9 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
 
 
 def _describe_certificate(letter: LayoutContext, language: str) -> str:
-    """Return the certificate's subject. A self-made one predates setup, so name the association."""
+    """Return the certificate's subject. For a self-made one, layout 7 names the association instead."""
     seal = letter.record["seal"]
-    if letter.layout < 7 or not seal.get("self_made"):
+    if letter.layout != 7 or not seal.get("self_made"):
         return str(seal.get("subject") or "")
     name = letter.get_localized(letter.record["association"]["names"], language)
     return _label("own_certificate", language, association=name)
