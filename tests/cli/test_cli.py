@@ -307,7 +307,7 @@ def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
             data, "verify", "--offline", *all_options[:omitted], *all_options[omitted + 2 :], letter
         )
         assert result.returncode == 1
-        assert result.stdout.startswith("There is no evidence that this file is a letter")
+        assert result.stdout.startswith("There is no evidence" if omitted == 2 else "This file has the")
     # A file that is not a key, certificate or proof fails verification without a traceback.
     for index in (1, 3, 5):
         invalid_options = [*all_options[:index], letter, *all_options[index + 1 :]]

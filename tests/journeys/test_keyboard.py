@@ -163,6 +163,7 @@ def verify_unknown_file(naoko: KeyboardUser, folder: Path) -> None:
     naoko.uploads_file("Letter PDF", file)
     naoko.presses("Verify file")
     naoko.sees("There is no evidence that this file is a letter from the association.")
+    naoko.sees("This page verifies letters only.")
 
 
 @pytest.mark.parametrize("screen", SCREENS if SOAK else ["desktop"])

@@ -170,6 +170,14 @@ class Verdict:
                 "This file has the association’s seal, but its proof is from another log or key, so there is "
                 "no evidence that it was issued. Ask the association for this letter’s log verification key."
             )
+        unconfirmed = {step.name for step in self.steps if step.outcome is not StepOutcome.passed}
+        lacks_only_proof = unconfirmed == {StepName.register, StepName.log} and not self.failed
+        if self.finding is VerificationStatus.unknown and lacks_only_proof:
+            return msg(
+                "This file has the association’s seal and has not been altered. To confirm that it was "
+                "issued, provide both its proof (--proof, the .tlog-proof file from the sender) and the log "
+                "verification key (--key, from the association’s verification page)."
+            )
         return _STATUS_MESSAGES[self.finding]
 
     def step(self, name: StepName) -> VerificationStep | None:

@@ -83,6 +83,15 @@ def test_genuine_letter_verifies_offline_and_reports_its_facts(edition):
     assert (facts["log_index"], facts["log_size"], facts["log_origin"]) == (1, 3, LOG.name)
 
 
+def test_only_an_intact_seal_is_reported_as_lacking_just_its_proof():
+    data = make_sealed_letter()[0]
+    for verdict in (verify(data, ""), verify(data, vkey=None)):
+        assert verdict.finding == "unknown"
+        assert ".tlog-proof file from the sender" in str(verdict.message)
+    for verdict in (verify(data + b"\n", ""), verify(data, "", certificate="")):
+        assert "has not been altered" not in str(verdict.message)
+
+
 def test_every_verification_step_has_a_distinct_title():
     assert len({str(get_step_title(name)) for name in StepName}) == 6
 
