@@ -85,7 +85,7 @@ def find_template_words(source: str) -> list[str]:
 
 _GETTEXT_FUNCTIONS: Final = {"_", "gettext", "ngettext", "pgettext", "npgettext"}
 _FUNCTIONS_WITHOUT_TEXT: Final = {"url_for", "asset", "may", "namespace", "csrf_token", "at"}
-_IDENTIFIER: Final = re.compile(r"[a-z0-9_.:#/%\[\]{}=,+-]*")
+_IDENTIFIER: Final = re.compile(r"[a-z0-9_.:#/%?\[\]{}=,+-]*")
 _KNOWN_CODES: Final = {"light dark", "{#facts}", "sha256:"}
 _TEXT_PARAMETERS: Final = {
     "title", "eyebrow", "intro", "label", "hint", "caption", "text", "term", "terms", "pairs", "idle",

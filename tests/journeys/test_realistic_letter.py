@@ -291,7 +291,7 @@ def check_edition(journey, secretary, edition, companies, named):
     anonymous.press("Verify file")
     anonymous.see("This file is genuine. It is identical to a letter issued by the association.")
 
-    text = strip_whitespace(extract_pdf_text(files["letter.pdf"]))
+    text = strip_whitespace(extract_pdf_text(files["letter.pdf"], "-raw"))
     assert [company for company in companies if strip_whitespace(company.name) in text] == named
     for sentence in ("without their permission.", PROPOSED, "We can meet in March."):
         assert strip_whitespace(sentence) in text
