@@ -189,7 +189,7 @@ def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, languag
             day=format_date(letter, day, language) if is_american(letter) else lazy_date(day),
             reference=record["reference"],
         ),
-        *addenda.list_messages(withdrawals=True),
+        *addenda.omit_name_removals().list_messages(withdrawals=True),
         msg("You can verify that the letter is genuine at:\n%(url)s", url=record["verify_url"]),
         msg("Kind regards,"),
     ]

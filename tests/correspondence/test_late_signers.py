@@ -13,6 +13,8 @@ from portal.correspondence.escalation.documents import render_document_text
 from portal.correspondence.escalation.service import build_escalation_draft
 from portal.letters import service as letters
 from portal.letters import supplements
+from portal.letters.bundles.archive import build_readme
+from portal.letters.bundles.tasks import collect_bundle_files
 from portal.letters.issuance import service as issuance
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
@@ -368,3 +370,47 @@ def test_staff_and_late_signer_are_warned_that_joint_works_are_not_added(issued)
     warning = "A joint work is not added"
     assert warning in add_signers(issued)
     assert warning in issued.open_link(issued.silent_token)
+
+
+def add_late_signer(issued):
+    add_signers(issued)
+    issued.scenario.sign(2, consents=PUBLIC)
+    return countersign_and_add(issued)
+
+
+@pytest.mark.integration
+def test_first_link_leads_to_the_signed_supplement_only_after_a_code(issued):
+    supplement, token = add_late_signer(issued), issued.silent_token
+    client = client_with(issued.app, start_code_session(token))
+    page = issued.open_link(token, client)
+    for text in (supplement.reference, "Your company’s answer", "Receipt", "Remove our name"):
+        assert text in page
+    assert "signed a supplement" not in page
+    assert f"/rounds/{supplement.round_id}/sign" in client.get(f"/rounds/{issued.issue.round_id}/sign").text
+    assert supplement.round_id not in issued.open_link(token)
+
+
+@pytest.mark.integration
+def test_bundle_includes_the_supplements_that_the_reader_may_see(issued):
+    def list_files(actor):
+        house = issued.app.extensions["rensho-house"]
+        *_, paths = db.read(collect_bundle_files, actor, issue_id=issued.issue.id, house=house)
+        return build_readme("", dict.fromkeys(paths, ""), rehearsal=False).decode()
+
+    issued.run(letters.publish_issue)
+    scenario, folder = issued.scenario, f"supplements/{add_late_signer(issued).reference}"
+    issued.app.extensions["rensho-worker"]().drain()
+    assert f"{folder}/association/receipts/001-Company-2" in list_files(scenario.staff)
+    first, _, late, silent = (list_files(scenario.signatories[key]) for key in scenario.member_ids)
+    assert f"{folder}/own/receipt" in late
+    assert "association/" not in first + late + silent
+    assert "addressee/" not in silent
+
+
+@pytest.mark.integration
+def test_supplement_has_the_press_material_of_its_letter(issued):
+    issued.run(letters.publish_issue)
+    client, path = issued.app.test_client(), f"/letters/{add_late_signer(issued).reference}"
+    assert "support of 3 members" in client.get(f"{path}/press").text
+    kit = client.get(f"/letters/{issued.issue.reference}/press-kit.zip")
+    assert client.get(f"{path}/press-kit.zip").data == kit.data

@@ -119,6 +119,7 @@ def test_removed_name_leaves_the_prose(app_and_letter):
     issued.run(supplements.withdraw_name, issued.member(0))
     for text in read_public(app, issued):
         assert [part in text for part in ("Company 0", "Split", "Background.")] == [False, False, True]
+        assert "Register entry" not in text
     form, response = submit(app, issued, "/publication", save="1", with_press=[])
     assert ("no longer public" in form.text_content(), response.status_code) == (True, 303)
 

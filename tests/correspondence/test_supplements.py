@@ -168,7 +168,7 @@ def test_name_removal_is_announced_publicly_without_revealing_the_name(app_and_l
     issued.scenario.withdraw(0)  # withdrawing does not restore the name
     for path in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
         page = app.test_client().get(path.format(issued.letter.reference)).text
-        assert "name has been removed from the public page" in page
+        assert ("name has been removed from the public page" in page) != path.endswith("/press")
         assert "Company 0" not in page
     result = app.test_client().get(f"/api/v1/letters/{issued.letter.reference}")
     assert (result.json["since"]["entries"][0]["kind"], "Company 0" in result.text) == ("unnaming", False)

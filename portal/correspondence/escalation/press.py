@@ -93,8 +93,9 @@ def build_press_statement(case: documents.EscalationCase, texts: Mapping[str, st
     letter, languages = case.letter, tuple(case.letter["languages"])
     contact = letter.get("contact", {}).get("email") or letter["association"].get("contact")
     verification = msg("Verify the letter and check its current status at %(url)s", url=letter["verify_url"])
+    changes = case.sequel.omit_name_removals().list_messages(withdrawals=True)
     facts = [
-        (msg("Notes to editors"), [case.summary, *case.sequel.list_messages(withdrawals=True), verification]),
+        (msg("Notes to editors"), [case.summary, *changes, verification]),
         *_list_signatories(case.sequel),
         (msg("Press enquiries"), [multilingual_message({"en": contact})] if contact else []),
     ]
@@ -147,7 +148,8 @@ def _list_signatories(addenda: LetterAddenda) -> list[tuple[LazyMessage, list[La
 def build_link_preview(page: PublicLetterPage, language: str) -> str:
     """Return the text for a link preview of the letter."""
     ended = [] if page.sequel.stands else [msg("This letter is no longer in effect.")]
-    messages = [*ended, build_public_case(page).summary, *page.sequel.list_messages()[-1:]]
+    changes = page.sequel.omit_name_removals().list_messages()
+    messages = [*ended, build_public_case(page).summary, *changes[-1:]]
     return " ".join(message.render(language) for message in messages)
 
 

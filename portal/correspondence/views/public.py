@@ -66,7 +66,7 @@ def letter(reference: str) -> ResponseReturnValue:
         shown=language,
         locale=LOCALES.get(language),
         preview=press.build_link_preview(page, language),
-        has_press_page=db.fetch(press.load_press_text, page).is_public,
+        has_press_page=db.fetch(press.load_press_text, _choose_press_letter(page)).is_public,
         image=image,
         image_version=_get_image_version(image),
         work_count=len(schedule.rows),
@@ -134,12 +134,12 @@ def letter_pdf(reference: str) -> ResponseReturnValue:
 @public(bp, "/letters/<reference>/press")
 def press_statement(reference: str) -> ResponseReturnValue:
     """Show the current press statement, or redirect to the letter if that has none or has ended."""
-    page = _get_published_letter(reference)
+    page = _choose_press_letter(_get_published_letter(reference))
     text = db.fetch(press.load_press_text, page)
     if not (page.sequel.stands and text.is_public):
         return redirect(url_for(".letter", reference=reference), 303)
     document = press.build_press_statement(press.build_public_case(page), text.texts)
-    return render_template("correspondence/press.html", reference=reference, document=document)
+    return render_template("correspondence/press.html", reference=page.issue.reference, document=document)
 
 
 @public(bp, "/letters/<reference>/press-kit.zip")
@@ -147,7 +147,7 @@ def press_kit(reference: str) -> ResponseReturnValue:
     """Download the press kit: the statement, the signatories' names and the sealed letter."""
     page = _get_published_letter(reference)
     count_verification(current_actor(), "press-kit")
-    return _send_press_kit(page)
+    return _send_press_kit(_choose_press_letter(page))
 
 
 @route(bp, "/issues/<issue_id>/press-kit.zip", Permission.letter_publish)
@@ -236,6 +236,17 @@ def _find_sign_on_link(page: PublicLetterPage) -> SignOnLinkView | None:
 
 def _get_image_version(text: preview_image.PreviewText) -> str:
     return digest_of(asdict(text))[-12:]
+
+
+def _choose_press_letter(page: PublicLetterPage) -> PublicLetterPage:
+    """Return the original letter for a supplement in force, unless staff saved a statement for that."""
+    if (
+        page.issue.supplements
+        and page.sequel.stands
+        and not db.fetch(press_text.find_press_text, page.issue.id)
+    ):
+        return _get_published_letter(page.issue.supplements)
+    return page
 
 
 def _send_press_kit(page: PublicLetterPage, draft: press_text.PressText | None = None) -> ResponseReturnValue:

@@ -37,6 +37,10 @@ FOLDERS: Final[Mapping[str, LazyMessage]] = {
         "Approval records and exhibits, solely for the association’s own files or for use in court. Do "
         "not share them, as they identify members that asked not to be named."
     ),
+    "supplements": msg(
+        "Supplements that added signatories. Each has folders like those above. Share only its "
+        "public/ folder freely."
+    ),
 }
 FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
     (r".*/letter\.[a-z]+\.pdf", msg("Sealed letter with embedded data")),
@@ -125,6 +129,7 @@ def _render_readme_section(
 
 
 def _describe_file(path: str) -> LazyMessage:
+    path = re.sub(r"^supplements/[^/]+/", "", path)
     return next(description for pattern, description in FILES if re.fullmatch(pattern, path))
 
 

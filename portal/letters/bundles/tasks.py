@@ -28,10 +28,12 @@ from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record import images
 from portal.letters.record.redaction import select_exhibits
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
+from portal.letters.register import queries
 from portal.letters.verification import service as verification
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.answers.merged_entries import is_on_roll
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.supporters import list_supporters
 from portal.tasks import service as tasks
@@ -121,6 +123,12 @@ def collect_bundle_files(
     paths |= _collect_verification_files(session, issue, house)
     collect = _collect_staff_files if act.is_staff else _collect_member_files
     paths |= collect(session, act, issue, house)
+    for row in queries.list_sealed_supplements(session, queries.get_issue_row(session, issue_id)):
+        is_reader = act.is_staff or is_on_roll(session, act, row.round_id)
+        if is_reader and service.may_read_edition(session, act, row.id, "public"):
+            _, _, added = collect_bundle_files(session, act, issue_id=row.id, house=house)
+            folder = f"supplements/{archive.sanitize_file_name(row.reference)}"
+            paths |= {f"{folder}/{path}": fetch for path, fetch in added.items()}
     return issue, rehearsal, paths
 
 

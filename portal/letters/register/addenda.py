@@ -7,7 +7,7 @@ so they cannot disagree.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -175,6 +175,17 @@ class LetterAddenda:
         return current + [
             names for supplement in self.active_supplements.values() for names in supplement.signatory_names
         ]
+
+    def omit_name_removals(self) -> LetterAddenda:
+        """Return a copy without the notices of removed names, which outgoing texts should not point out."""
+        return replace(
+            self,
+            notices=tuple(notice for notice in self.notices if notice.kind != "unnaming"),
+            supplements=tuple(
+                replace(one, sequel=one.sequel and one.sequel.omit_name_removals())
+                for one in self.supplements
+            ),
+        )
 
     def list_messages(self, *, withdrawals: bool = False) -> list[LazyMessage]:
         """Describe the addenda as messages. Set *withdrawals* if they are not reported elsewhere."""

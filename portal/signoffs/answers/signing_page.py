@@ -41,7 +41,7 @@ from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.case import get_case_stages
+from portal.signoffs.requests.case import find_signed_supplement, get_case_stages
 from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.models import SignatureRequest
@@ -79,6 +79,8 @@ class CompanyData:
     """The number of submitted works by their own consent."""
     job_title: str = ""
     english_title: str = ""
+    supplement_round_id: str | None = None
+    """The round of the supplement in which the company signed this text instead."""
 
 
 @dataclass(frozen=True)
@@ -203,6 +205,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             context=context,
             position=describe_list_position(line, order) if is_sortable(line, order) else None,
             behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),
+            supplement_round_id=find_signed_supplement(session, view, line.member_id),
             job_title=job_title,
             english_title=english_title,
             latin_name=get_last_latin_name(session, view.letter_id, line.member_id, entry.signer),

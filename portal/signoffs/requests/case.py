@@ -11,9 +11,17 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.members.member_merge import list_company_ids
+from portal.signoffs import tally
+from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, select_case_letters
-from portal.signoffs.requests.stage import Stage, get_letter_id, get_request_stage, get_stage
+from portal.signoffs.requests.stage import (
+    Stage,
+    build_round_stage,
+    get_letter_id,
+    get_request_stage,
+    get_stage,
+)
 
 
 @db.cached_query
@@ -82,6 +90,23 @@ def _is_supplement_of(stage: Stage, own: Stage) -> bool:
         and "supplements" in stage.round.frame
         and stage.round.revision_digest == own.round.revision_digest
     )
+
+
+def find_signed_supplement(session: Session, view: RoundView, member_id: str) -> str | None:
+    """Return the id of the other round in which the company signed the issued text of *view*, if any.
+
+    This reveals an answer, so the caller must have identified the reader.
+    """
+    if view.frozen_at is None:
+        return None
+    own, member_ids = build_round_stage(view), list_company_ids(session, member_id)
+    stages = get_case_stages(session, view.campaign_id, member_id).values()
+    for stage in (one for one in stages if _is_supplement_of(one, own) and one.assurance is own.assurance):
+        if stage.round and stage.round.leads_to_letter:
+            answers = tally.get_latest_answers_for(session, stage.round.id, member_ids).values()
+            if any(answer.approves for answer in answers):
+                return None if stage.round.id == view.id else stage.round.id
+    return None
 
 
 def find_bypassed_letter_id(

@@ -24,6 +24,7 @@ from portal.signoffs.answers.entry import get_signatory_style
 from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.forms.links import LinkForm, LinkTask, ResumeForm
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.case import find_signed_supplement
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.schedule.signing_list import parse_titles
 from portal.signoffs.views import drafts, link_auth
@@ -147,7 +148,8 @@ def _redirect_to_task(link_view: LinkView, task: LinkTask) -> ResponseReturnValu
     if task is LinkTask.evidence and link_view.round is not None and not link_view.for_supporter:
         return redirect(url_for("evidence.offer", campaign_id=link_view.round.campaign_id), 303)
     endpoint = endpoints.get(task) if is_offered else None
-    return redirect(url_for(endpoint or "signoffs.sign", round_id=link_view.round_id), 303)
+    signed_id = link_view.round and db.fetch(find_signed_supplement, link_view.round, link_view.member_id)
+    return redirect(url_for(endpoint or "signoffs.sign", round_id=signed_id or link_view.round_id), 303)
 
 
 def _render_if_unready(link_view: LinkView, token: str, form: LinkForm) -> ResponseReturnValue | None:
