@@ -29,14 +29,19 @@ _APPENDED_BYTES = 300_000
 
 
 class UnconfirmedPagesError(ValidationError):
-    """Cleaning changed how some pages look, and the user has not accepted the result."""
+    """Cleaning changed how some pages look, or they hide text, and the user has not accepted that."""
 
-    def __init__(self, pages: Sequence[int]) -> None:
-        message = msg(
+    def __init__(self, cleaned: CleanedPdf) -> None:
+        changed = msg(
             "Cleaning changed these pages: %(pages)s. Compare both versions and confirm the changes.",
-            pages=", ".join(map(str, pages)),
+            pages=", ".join(map(str, cleaned.changed_pages)),
         )
-        super().__init__([FieldError("confirm_changes", message)], message)
+        hidden = msg(
+            "The PDF contains hidden text. Remove it from the file, or confirm that readers may see it."
+        )
+        reasons = ((changed, cleaned.changed_pages), (hidden, cleaned.hidden_text))
+        problems = [FieldError("confirm_changes", message) for message, applies in reasons if applies]
+        super().__init__(problems, problems[0].sentence)
 
 
 def build_pdf_document(cleaned: CleanedPdf, subject: str, language: str) -> Document:
@@ -65,7 +70,8 @@ def list_pdf_notices(cleaned: CleanedPdf) -> list[LazyMessage]:
     )
     is_large = len(cleaned.data) + _APPENDED_BYTES > MAX_ATTACHMENT_BYTES
     notices = ((removed, cleaned.had_signature), (unchecked, scans), (large, is_large))
-    return [notice for notice, applies in notices if applies]
+    hidden = [msg("Hidden text on page %(n)s: “%(text)s”", n=n, text=text) for n, text in cleaned.hidden_text]
+    return hidden + [notice for notice, applies in notices if applies]
 
 
 def store_pdf(
@@ -73,8 +79,8 @@ def store_pdf(
 ) -> None:
     """Store a cleaned file and allow letters to use it. Idempotent. Raises `UnconfirmedPagesError`."""
     require_permission(act, Permission.text_edit)
-    if cleaned.changed_pages and not confirm_changes:
-        raise UnconfirmedPagesError(cleaned.changed_pages)
+    if (cleaned.changed_pages or cleaned.hidden_text) and not confirm_changes:
+        raise UnconfirmedPagesError(cleaned)
     file, texts = files.put(cleaned.data), [list(page) for page in cleaned.texts]
     db.insert_if_absent(
         session, UploadedPdf, "file", file=file, size=len(cleaned.data), texts=texts, paper=cleaned.paper

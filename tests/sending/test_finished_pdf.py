@@ -18,6 +18,7 @@ from portal.drafting.models import RevisionKind
 from portal.drafting.readiness.service import check_working_copy
 from portal.drafting.readiness.signatory_checks import check_typed_signatories
 from portal.drafting.text.edits import make_rewording
+from portal.drafting.text.redline import compare_documents
 from portal.drafting.visibility import Audience
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.ops.backup.file_refs import list_required_digests
@@ -92,6 +93,26 @@ def test_changed_pages_need_confirmation_and_original_is_then_deleted(user, offi
 def test_large_file_and_described_scan_each_get_one_notice(size, text, expected):
     [notice] = list_pdf_notices(CleanedPdf(bytes(size), ((text,),)))
     assert expected in notice.render("en")
+
+
+def test_hidden_text_is_quoted_and_needs_confirmation(user, monkeypatch):
+    cleaned = CleanedPdf(b"%PDF", (("Re: Fees", "We pay $412."),), hidden_text=((1, "412"),))
+    monkeypatch.setattr(reader, "clean_pdf", lambda _data: cleaned)
+    user.start(start="upload", file=as_upload(cleaned.data), addressee="Ministry")
+    assert "Hidden text on page 1: “412”" in user.page
+    assert "Readers may see the hidden text" in user.page
+    assert user.fields["subject"] == "Fees"
+    assert "contains hidden text" in user.submit(422).page
+    assert user.submit(confirm_changes="y").read_letter()[1].strip() == "# Fees"
+
+
+def test_comparison_ignores_page_breaks():
+    old = (("Wait 30 days.", "Keep the fees. They are"), ("fair.", "料金の維持を求めます。"))
+    new = (("Wait 60 days.",), ("Keep the fees.", "They are fair.", "料金の維"), ("持を求めます。",))
+    rows = compare_documents(
+        *(build_pdf_document(CleanedPdf(b"", t), "Fees", "en") for t in (old, new)), "en"
+    )
+    assert [piece.text for row in rows for piece in row.pieces if piece.change != "same"] == ["30", "60"]
 
 
 def test_oversized_pdf_is_rejected_and_form_is_kept(user):

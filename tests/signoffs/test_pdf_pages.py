@@ -34,6 +34,7 @@ def test_readers_get_the_pages_text_and_file_but_no_unsent_replacement(site, rev
         html = client.get(path).text
         assert "Lower the fee." in html
         assert "No text was found on this page." in html
+        assert "typos may be corrected" not in html
         assert "Word file" not in html
         assert "Propose a change" not in html
         first, second = list_pictures(html)

@@ -85,7 +85,7 @@ class LetterSource(RequestModel):
         ),
     ] = ""
     confirm_changes: Annotated[
-        bool, Field(description="Accepts the pages of a PDF that cleaning changes. See `preview_pdf`.")
+        bool, Field(description="Accepts a PDF’s changed pages and hidden text. See `preview_pdf`.")
     ] = False
 
 

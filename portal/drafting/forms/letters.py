@@ -23,6 +23,7 @@ from portal.drafting import search
 from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.forms.imports import ImportForm, get_upload_store
 from portal.drafting.forms.rich_text import RichTextField
+from portal.drafting.imports.conventions import SUBJECT_LABEL
 from portal.drafting.imports.languages import DETECTED_LANGUAGES
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.parts import Part
@@ -95,6 +96,12 @@ class LetterFileForm(ImportForm):
         imported = confirmed or self.pending
         if imported is None or imported.pdf is None:
             return confirmed
+        if imported.pdf.hidden_text:
+            self.confirm_changes.label.text = (
+                _l("I accept the changed pages, and readers may see the hidden text")
+                if imported.pdf.changed_pages
+                else _l("Readers may see the hidden text")
+            )
         [(guess, text)] = imported.texts.items()
         self.pdf_language.data = self.pdf_language.data or guess
         if confirmed is None:
@@ -201,7 +208,10 @@ class NewLetterForm(LetterFileForm):
         return imported and set_subject(imported, " ".join(self.subject.data.split()))
 
     def detect_values(self, imported: ImportedLetter) -> dict[str, str]:
-        """Return the letter's subject."""
+        """Return the letter's subject. That of a PDF is only suggested here, where the user checks it."""
+        for paragraph in imported.pdf.texts[0] if imported.pdf else ():
+            if (label := SUBJECT_LABEL.match(paragraph)) and len(paragraph) <= MAX_SUBJECT:
+                return {"subject": paragraph[label.end() :]}
         return {"subject": next(iter(imported.texts.values())).subject}
 
     @property

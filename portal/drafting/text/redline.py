@@ -7,6 +7,7 @@ Within each section, the lines with `RedlineRow.is_new` reproduce the new text i
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -25,12 +26,13 @@ from portal.drafting.text.diff import (
     StyledRuns,
     diff_runs,
     diff_text,
+    diff_tokens,
     rebuild_new_text,
     rebuild_old_text,
     split_tokens,
 )
 from portal.drafting.text.document import Block, BlockKind, BodyImage, Document, Section
-from portal.drafting.text.inline import Run, parse_inline
+from portal.drafting.text.inline import Run, parse_inline, to_plain_text
 from portal.drafting.text.lists import format_label
 
 __all__ = [
@@ -52,6 +54,9 @@ __all__ = [
 MergeKey = tuple[bool, str]
 """An id, paired with True for an item of the new text or False for one that left its old position."""
 
+_SENTENCE_BREAK: Final = re.compile(r"(?<=[a-z]{3}[.!?]) |(?<=。)")
+_MAX_SENTENCES: Final = 100
+"""The most sentences in one line, because the memory for a diff grows quadratically."""
 _EXCERPT_LENGTH: Final = 60
 """Number of characters shown of a moved passage at its old position."""
 _AFTER_SIGNATURE: Final = msg("After the signature")
@@ -157,7 +162,7 @@ def compare_documents(old: Document, new: Document, language: str) -> tuple[Redl
     A document that lacks the language is treated as empty.
     """
     before, after = _Side(old, language), _Side(new, language)
-    rows = list(_Comparison(before, after).lines())
+    rows = list(_compare_pdfs(before, after) if old.pdf and new.pdf else _Comparison(before, after).lines())
     if old.pdf != new.pdf and rows:
         rows[0] = replace(rows[0], change=DiffKind.changed, file_replaced=True)
     return tuple(rows)
@@ -269,6 +274,30 @@ class _Side:
         if place not in self.numbers:
             return PassagePosition(section.heading, "demand", self.blocks[place].number or 0)
         return PassagePosition(section.heading or self.subject[0][0], "paragraph", self.numbers[place])
+
+
+def _compare_pdfs(old: _Side, new: _Side) -> Iterator[RedlineRow]:
+    """Compare extracted texts as one run each, since their page and paragraph breaks depend on the layout."""
+    if old.has_language or new.has_language:
+        yield _build_row(("", "subject"), old.subject, new.subject)
+    before, after = _split_sentences(old), _split_sentences(new)
+    for step in diff_tokens(before, after, before, after):
+        sides = before[step.start : step.end], after[step.first : step.last]
+        size = 1 if step.same else _MAX_SENTENCES
+        for start in range(0, max(map(len, sides)), size):
+            removed, added = (_join_sentences(side[start : start + size]) for side in sides)
+            yield _build_row(("page-1", "paragraph"), removed, added)
+
+
+def _split_sentences(side: _Side) -> list[str]:
+    texts = (to_plain_text(block.text) for block in side.blocks.values())
+    return [sentence for text in texts for sentence in _SENTENCE_BREAK.split(text) if sentence]
+
+
+def _join_sentences(sentences: Sequence[str]) -> StyledRuns:
+    """Join with spaces, except between Japanese characters."""
+    text = re.sub("(?<=[、-鿿！-ﾟ]) (?=[、-鿿！-ﾟ])", "", " ".join(sentences))
+    return ((text, 0),) if text else ()
 
 
 class _Comparison:

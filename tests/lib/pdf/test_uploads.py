@@ -46,6 +46,20 @@ def decompress(data):
     return save_pdf(pikepdf.open(io.BytesIO(data)), qdf=True)
 
 
+def test_covered_and_cropped_text_is_reported_but_an_ocr_layer_is_not():
+    pdf = build_pdf("Redacted scan", *["Our cost\nStill visible"] * 4)
+    scan, black, white, cropped, _ordinary = pdf.pages
+    image = Image.new("L", (595, 842), "white")
+    image.paste("black", (0, 531, 100, 533))  # Ink just above the recognised word.
+    add_scan(pdf, image)
+    scan.contents_add(f"3 Tr {show('ocean', 300)}".encode())
+    for page, level in ((scan, 0), (black, 0), (white, 1)):
+        page.contents_add(f"{level} g 70 766 200 15 re f".encode())
+    black.Rotate, cropped.CropBox = 90, [20, 20, 595, 765]
+    hidden = dict(clean_pdf(save_pdf(pdf)).hidden_text)
+    assert hidden == {1: "Redacted scan", 2: "Our cost", 3: "Our cost", 4: "Our cost"}
+
+
 def test_hidden_data_is_removed_without_changing_the_pages():
     pdf = build_pdf("Dear Sir", "")
     page, private = pdf.pages[0].obj, pdf.make_stream(b"SECRET metadata")

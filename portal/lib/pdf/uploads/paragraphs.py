@@ -35,9 +35,7 @@ def extract_paragraphs(page: pdfium.PdfPage) -> list[str]:
     A paragraph ends at two of three signs: a short line, the end of a sentence, and extra space.
     """
     text_page = _load_upright_text(page)
-    codes = (pdfium.raw.FPDFText_GetUnicode(text_page.raw, index) for index in range(text_page.count_chars()))
-    text = "".join(chr(min(code, 0x10FFFF)) for code in codes)
-    lines = [_measure_line(text_page, match) for match in _LINE.finditer(text)]
+    lines = [_measure_line(text_page, match) for match in _LINE.finditer(read_characters(text_page))]
     longest = max((line.length for line in lines), default=0)
     pitches = [abs(line.offset - following.offset) for line, following in pairwise(lines)] + [0]
     usual_pitch = sorted(pitches)[len(pitches) // 3]  # The median is a gap if most paragraphs are short.
@@ -47,13 +45,19 @@ def extract_paragraphs(page: pdfium.PdfPage) -> list[str]:
         has_gap = pitch > min(1.25 * max(usual_pitch, line.height), 2.5 * line.height)
         if (line.length < 0.8 * longest) + bool(_SENTENCE_END.search(line.text)) + has_gap >= 2:
             paragraphs.append([])
-    return list(filter(None, map(_join_lines, paragraphs)))
+    return list(filter(None, map(join_lines, paragraphs)))
+
+
+def read_characters(text_page: pdfium.PdfTextPage) -> str:
+    """Return the raw text, whose indices are those of the character boxes."""
+    codes = (pdfium.raw.FPDFText_GetUnicode(text_page.raw, index) for index in range(text_page.count_chars()))
+    return "".join(chr(min(code, 0x10FFFF)) for code in codes)
 
 
 def select_unprinted(descriptions: list[str], pages: list[list[str]]) -> list[str]:
     """Return the distinct *descriptions* that do not repeat the text of the *pages*."""
     printed = " ".join(paragraph for page in pages for paragraph in page)
-    return sorted(text for text in {_join_lines([text]) for text in descriptions} if text not in printed)
+    return sorted(text for text in {join_lines([text]) for text in descriptions} if text not in printed)
 
 
 def _load_upright_text(page: pdfium.PdfPage) -> pdfium.PdfTextPage:
@@ -73,7 +77,8 @@ def _measure_line(text_page: pdfium.PdfTextPage, match: re.Match[str]) -> _Line:
     return _Line(match[0], abs(last_left - left), top - bottom, bottom)
 
 
-def _join_lines(lines: list[str]) -> str:
+def join_lines(lines: list[str]) -> str:
+    """Join raw lines into normalised, printable text."""
     text = "".join(line if re.match(r"\S[-–—/]", line[-2:]) else f"{line} " for line in lines)
     text = text.encode("utf-16", "surrogatepass").decode("utf-16", "replace")  # Join surrogate pairs.
     text = re.sub("[\x02\xad] (?=[a-zß-ÿ])", "", text).replace("\x02 ", "-")

@@ -14,6 +14,7 @@ import pypdfium2 as pdfium
 
 from portal.lib.pdf.uploads import rendering
 from portal.lib.pdf.uploads.fonts import BundledFonts
+from portal.lib.pdf.uploads.hidden_text import find_hidden_text
 from portal.lib.pdf.uploads.paragraphs import extract_paragraphs, select_unprinted
 from portal.lib.sandbox import set_resource_limits
 
@@ -39,12 +40,14 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
         changed = cleaning.find_undrawn_comments(pdf)
         cleaned = cleaning.clean_document(pdf)
         descriptions = cleaning.list_descriptions(pdf)
-    texts = []
+    texts, hidden = [], []
     for number, (before, after) in enumerate(zip(original, rendering.open_document(cleaned), strict=True), 1):
         with closing(before), closing(after):
             if rendering.looks_different(before, after):
                 changed.add(number)
             texts.append(extract_paragraphs(after))
+            if texts[-1] and (passages := find_hidden_text(after)):
+                hidden.append((number, " … ".join(passages)))
         if sum(len(text) for page in (*texts, descriptions) for text in page) > max_characters:
             return {"error": "text"}
     check_appendable(cleaned)
@@ -52,6 +55,7 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
         "data": cleaned,
         "texts": texts,
         "changed_pages": sorted(changed),
+        "hidden_text": hidden,
         "had_signature": had_signature,
         "unprinted": select_unprinted(descriptions, texts),
         "paper": _identify_paper(original),

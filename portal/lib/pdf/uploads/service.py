@@ -58,6 +58,8 @@ class CleanedPdf:
     changed_pages: tuple[int, ...] = ()
     had_signature: bool = False
     paper: str = ""
+    hidden_text: tuple[tuple[int, str], ...] = ()
+    """Page numbers, each with the text that the page contains but does not show."""
 
 
 def clean_pdf(data: bytes) -> CleanedPdf:
@@ -72,7 +74,12 @@ def clean_pdf(data: bytes) -> CleanedPdf:
         response["texts"][-1].append(UNPRINTED_MARK + " | ".join(response["unprinted"]))
     texts = tuple(map(tuple, response["texts"]))
     return CleanedPdf(
-        cleaned, texts, tuple(response["changed_pages"]), response["had_signature"], response["paper"]
+        cleaned,
+        texts,
+        tuple(response["changed_pages"]),
+        response["had_signature"],
+        response["paper"],
+        tuple(map(tuple, response["hidden_text"])),
     )
 
 
