@@ -1,4 +1,7 @@
-"""The subprocess of `service`. It reads a PDF from standard input and writes JSON to standard output."""
+"""The subprocess of `service`. It reads a PDF from standard input.
+
+It writes one line of JSON to standard output, followed by the ``files`` whose ``sizes`` that line lists.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,6 @@ import io
 import json
 import math
 import sys
-from base64 import b64encode
 from contextlib import closing
 from typing import Any, Final
 
@@ -52,7 +54,7 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
             return {"error": "text"}
     check_appendable(cleaned)
     return {
-        "data": cleaned,
+        "files": [cleaned],
         "texts": texts,
         "changed_pages": sorted(changed),
         "hidden_text": hidden,
@@ -70,7 +72,7 @@ def _identify_paper(document: pdfium.PdfDocument) -> str:
 def _render(data: bytes, numbers: list[int], width: int) -> dict[str, Any]:
     document = rendering.open_document(data)
     pages = (document[number - 1] for number in numbers if 1 <= number <= len(document))
-    return {"pages": len(document), "images": [rendering.render_webp(page, width) for page in pages]}
+    return {"pages": len(document), "files": [rendering.render_webp(page, width) for page in pages]}
 
 
 def _main() -> None:
@@ -84,7 +86,9 @@ def _main() -> None:
         response = {"error": "password" if is_locked else "damaged"}
     except MemoryError:
         response = {"error": "complex"}
-    json.dump(response, sys.stdout, default=lambda data: b64encode(data).decode())
+    files = response.pop("files", [])
+    header = json.dumps({**response, "sizes": list(map(len, files))})
+    sys.stdout.buffer.writelines([header.encode(), b"\n", *files])
 
 
 if __name__ == "__main__":

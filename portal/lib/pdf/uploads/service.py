@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import io
 import json
 import subprocess
 import sys
-from base64 import b64decode
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Final
@@ -67,7 +67,7 @@ def clean_pdf(data: bytes) -> CleanedPdf:
     if len(data) > MAX_PDF_BYTES:
         raise UnusablePdfError(_ERROR_MESSAGES["size"])
     response = _call_sandbox("clean", data, max_pages=MAX_PDF_PAGES, max_characters=_MAX_CHARACTERS)
-    cleaned = b64decode(response["data"])
+    (cleaned,) = response["files"]
     if len(cleaned) > 2 * MAX_PDF_BYTES:  # Unpacking object streams makes a file grow.
         raise UnusablePdfError(_ERROR_MESSAGES["complex"])
     if response["unprinted"]:
@@ -88,8 +88,7 @@ def render_pages(data: bytes, numbers: Iterable[int], width: int = 1240) -> list
 
     An image has less than 300 KB. It is *width* pixels wide, unless the page is very tall or very noisy.
     """
-    response = _call_sandbox("render", data, numbers=list(numbers), width=width)
-    return [b64decode(image) for image in response["images"]]
+    return list(_call_sandbox("render", data, numbers=list(numbers), width=width)["files"])
 
 
 def count_pages(data: bytes) -> int:
@@ -100,11 +99,12 @@ def _call_sandbox(operation: str, data: bytes, **options: Any) -> Any:
     request = json.dumps([operation, options, _CPU_SECONDS, _MEGABYTES])
     command = [sys.executable, "-m", "portal.lib.pdf.uploads.sandbox", request]
     try:
-        response = json.loads(run_sandbox(command, data, _TIMEOUT))
+        output = io.BytesIO(run_sandbox(command, data, _TIMEOUT))
     except subprocess.SubprocessError as error:
         # Status 1 is an uncaught exception in a parser. Anything else is the effect of a limit.
         is_damaged = isinstance(error, subprocess.CalledProcessError) and error.returncode == 1
         raise UnusablePdfError(_ERROR_MESSAGES["damaged" if is_damaged else "complex"]) from error
+    response = json.loads(output.readline())
     if "error" in response:
         raise UnusablePdfError(_ERROR_MESSAGES[response["error"]])
-    return response
+    return {**response, "files": [output.read(size) for size in response["sizes"]]}
