@@ -17,6 +17,7 @@ def upgrade() -> None:
         sa.Column("file", Digest, primary_key=True, comment="digest of the cleaned file"),
         sa.Column("size", sa.Integer, nullable=False, comment="in bytes"),
         sa.Column("texts", Json, nullable=False, comment="the extracted paragraphs of each page"),
+        sa.Column("paper", sa.String(8), nullable=False, server_default="", comment="a4, letter or empty"),
     )
     comment = "the uploaded PDF that is the working copy; null: a typed letter"
     op.add_column("letter", sa.Column("pdf_file", Digest, nullable=True, comment=comment))
