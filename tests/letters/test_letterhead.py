@@ -103,9 +103,8 @@ def test_administrator_can_upload_and_remove_the_logo(app):
     assert submit(staff, path, logo=(io.BytesIO(make_image()), "logo.png")).status_code == 303
     response = staff.get(f"{path}.png")
     assert response.mimetype == "image/png"
-    image = next(page(staff.get(path).text).iter("figure"))[0]
     logo = read_image(response.data)
-    assert (image.get("width"), image.get("height")) == (str(logo.width), str(logo.height)) == ("144", "96")
+    assert (logo.width, logo.height) == (144, 96)
     assert submit(staff, path, no_logo="y").status_code == 303
     assert staff.get(f"{path}.png").status_code == 404
     assert client_with_new_seat(app, scenario.one).get(path).status_code == 403

@@ -21,7 +21,7 @@ from tests.lib.pdf.examples import make_projection
 from tests.support.disclosure import Campaign
 
 URL = "https://herald.example/fees"
-NEWS = f"""Section,Headline,Byline,URL
+NEWS = f"""Section,Title,Byline,URL
 Business,Fees to double,Mira Holt,{URL}
 Sport,Regatta returns,Tom Vale,https://herald.example/company-1-inc/regatta
 """
