@@ -129,7 +129,8 @@ def add_comment(naoko: KeyboardUser) -> None:
     naoko.types("Your comment", "Please say when.")
     naoko.presses("Add comment")
     naoko.sees("Submitted.", "Please say when.")
-    naoko.presses("Back to revision 1")
+    naoko.presses("Back to letter")
+    naoko.presses("View comments")
 
 
 def sign_letter(naoko: KeyboardUser, wishes: Wishes) -> None:

@@ -64,8 +64,8 @@ def open_passage(person: Person, passage: str, link: str = "Add comment") -> Non
 
 
 def return_to_passage(person: Person, passage: str) -> None:
-    """Go back to the revision, and check that it is scrolled to the passage."""
-    person.clicks("Back to revision 1")
+    """Go back to the letter, and check that it is scrolled to the passage."""
+    person.clicks("Back to letter")
     expect(person.page.locator(".paper p").filter(has_text=passage)).to_be_in_viewport()
 
 
@@ -113,6 +113,7 @@ def check_outcome(naoko: Person, path: str) -> None:
     naoko.sees("We will publish this letter")
     open_passage(naoko, SECOND, "1 comment")
     naoko.sees(CAPTURED)
-    naoko.clicks("Back to revision 2")
+    naoko.clicks("Back to letter")
+    naoko.clicks("View comments")
     naoko.clicks("Changes since revision 1")
     expect(naoko.page.locator("main ins").filter(has_text="will").first).to_be_visible()

@@ -13,7 +13,8 @@ def propose_wording(naoko: KeyboardUser) -> None:
     naoko.types("Reason", "Two weeks are too long.")
     naoko.presses("Submit proposal")
     naoko.sees("within ten days", "Two weeks are too long.")
-    naoko.presses("Back to revision 1")
+    naoko.presses("Back to letter")
+    naoko.presses("View comments")
 
 
 def propose_through_word(naoko: KeyboardUser, folder: Path) -> None:

@@ -2,6 +2,9 @@
 
 import pytest
 
+from portal import db
+from portal.drafting.discussion import comments
+from portal.drafting.visibility import Audience
 from tests.application.html_checks import page
 from tests.support.pdf_files import make_pdf
 from tests.support.scenarios import link_signer, voting_site
@@ -42,6 +45,14 @@ def test_readers_get_the_pages_text_and_file_but_no_unsent_replacement(site, rev
         assert client.get(first.removesuffix("&page=1")).data == files.get(revision.document.pdf.file)
         assert client.get(first.replace(revision.document.pdf.file, unsent)).status_code == 404
     assert "Propose a change" not in site.get(member, f"/revisions/{revision.id}/passages/-/-")
+
+
+def test_comment_pages_do_not_mention_proposals(site, revision):
+    member, draft, text = site.member(1), f"/drafts/{revision.letter_id}", f"/revisions/{revision.id}"
+    target = {"revision_id": revision.id, "language": "en", "audience": Audience.staff}
+    db.run(comments.add_comment, member, place=("", ""), quote="", text="Agreed.", **target)
+    for path in (draft, f"{draft}/comments", text, f"{text}/passages/-/-"):
+        assert "and proposals" not in site.get(member, path), path
 
 
 @pytest.mark.parametrize("path", ["/association/letterhead", "/drafts/{}/review"])
