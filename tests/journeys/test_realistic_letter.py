@@ -45,7 +45,7 @@ REASON = "The meeting cannot take place before March."
 SHARED_WORK = "Lanterns over the Estuary"
 PLEASE_COMMENT = "Please comment by %(date)s: %(subject)s"
 PLEASE_SIGN = "Please review and sign: %(subject)s"
-SIGN_AGAIN = "The letter has changed: please sign again (%(subject)s)"
+SIGN_AGAIN = "The letter has changed: please review and sign (%(subject)s)"
 
 
 @dataclass

@@ -207,7 +207,7 @@ def test_exhibit_added_during_signing_is_sent_without_rewording_the_letter(vote)
     earlier = read_mail(JANE)
     vote.site.post(vote.staff, f"{vote.draft}/review", send="1", deadline=deadline, officers_needed="1")
     [email] = [email for email in read_mail(JANE) if email not in earlier]
-    assert email.startswith("The letter has changed: please sign again")
+    assert email.startswith("The letter has changed: please review and sign")
     assert "The exhibits have changed" in email
     [second] = [
         view for view in vote.read(signoffs.list_letter_rounds, first.letter_id) if view.state == "open"

@@ -70,6 +70,8 @@ def test_first_comment_is_stored_only_after_emailed_code_is_entered(app, letter)
     jane.enter_code("Confirm and send")
     assert letter.column("SELECT section_id || '.' || block_id FROM letter_comment") == [part]
     assert "Say which fees." in jane.text
+    assert "Upload your works list" in jane.follow("Back to letter").text
+    assert jane.page.xpath("//*[@id=$part]", part=part)
 
 
 def test_comment_typed_before_the_vote_opened_is_still_stored(app, letter):
@@ -137,7 +139,9 @@ def test_revision_sends_each_company_one_email_with_the_reason(letter):
     letter.send()
     revise(letter)
     _request, email = read_mail(JANE)
-    assert email.startswith("The letter has changed: please sign again (Harbour fees)")
+    assert email.startswith("The letter has changed: please review and sign (Harbour fees)")
+    assert "If your company has already answered, that answer no longer counts." in " ".join(email.split())
+    assert "sign again" not in email
     assert "The board asked for more." in email
 
 

@@ -305,7 +305,8 @@ class Actors:
         if offer.is_post and self._stage != "withdrawn":
             stage = goals.infer_stage(self._stage, [*result.notices, *(mail.subject for mail in mails)])
             keeps_answers = stage in {self._stage, "paused"} or goals.EXTEND.is_met_by(offer)
-            if not keeps_answers or any("sign again" in mail.subject for mail in mails):
+            cues = ("sign again", "The letter has changed:")
+            if not keeps_answers or any(cue in mail.subject for mail in mails for cue in cues):
                 self._signed.clear()
             self._stage = stage
         description = f"{tab.person} {preamble}{offer}{f' with {entry}' if str(entry) else ''} → {result}"

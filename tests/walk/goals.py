@@ -175,7 +175,7 @@ DISRUPTIVE = {CHANGE, CORRECT}
 _STAGE_CUES = {
     "draft": "^(Signing cancelled|Not enough signatures|Letter (returned|sent back))",
     "out for comments": "^Draft circulated",
-    "out for signature": "^Letter sent for signature|[Pp]lease sign again|^Deadline extended",
+    "out for signature": "^Letter sent for signature|^The letter has changed:|Please sign again|^Deadline extended",
     "paused": "^Extend the deadline or end signing",
     "approved": "(?i)^(please )?countersign|^Letter approved|^Signing has closed and the letter is approved",
     "issued": "^(Letter issued|Issued)",
