@@ -181,7 +181,16 @@ def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, languag
     letter, day = LayoutContext(record), date.fromisoformat(record["date"])
     paragraphs = [
         build_salutation(company, person),
+        # A finished PDF prints its own date and number, which may differ from the record's.
         msg(
+            "Please find attached the letter “%(subject)s” from %(association)s. Its verification "
+            "number is %(reference)s.",
+            subject=multilingual_message(record["subject"]),
+            association=multilingual_message(record["association"]["names"]),
+            reference=record["reference"],
+        )
+        if "pdf" in record
+        else msg(
             "Please find attached the letter “%(subject)s” from %(association)s, dated %(day)s. Its "
             "reference number is %(reference)s.",
             subject=multilingual_message(record["subject"]),

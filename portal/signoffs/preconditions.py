@@ -158,6 +158,12 @@ def get_current_digests(view: RoundView, submission: str | None) -> DisplayedDig
     return DisplayedDigests(view.revision_digest, submission, view.consent_digest, view.frame_digest)
 
 
+def fit_corrections(session: Session, revision_id: str, consents: Mapping[str, Any]) -> dict[str, Any]:
+    """Return *consents*, with corrections not allowed if the revision is a finished PDF, which takes none."""
+    is_pdf = drafting.load_revision(session, revision_id).document.pdf is not None
+    return {**consents, "corrections": False} if is_pdf else dict(consents)
+
+
 def validate_answer_content(
     session: Session,
     view: RoundView,
@@ -180,6 +186,7 @@ def validate_answer_content(
     if member_id in list_issuer_ids(view.frame) and consents.get("naming") != Naming.public:
         message = msg("A joint issuer can sign only if it agrees to be named publicly.")
         raise ValidationError([FieldError("naming", message)])
+    consents = fit_corrections(session, view.revision_id, consents)
     parsed_consents = parse_consents(consents, with_listing=has_schedule(view.frame))
     if decision is Decision.approve:
         return parsed_consents, None

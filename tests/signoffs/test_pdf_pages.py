@@ -1,5 +1,7 @@
 """How a finished PDF is shown to its readers, and to nobody else."""
 
+from datetime import timedelta
+
 import pytest
 
 from portal import db
@@ -38,6 +40,8 @@ def test_readers_get_the_pages_text_and_file_but_no_unsent_replacement(site, rev
         assert "Lower the fee." in html
         assert "No text was found on this page." in html
         assert "typos may be corrected" not in html
+        assert 'name="corrections"' not in html
+        assert "punctuation" not in html
         assert "Word file" not in html
         assert "Propose a change" not in html
         first, second = list_pictures(html)
@@ -53,6 +57,13 @@ def test_comment_pages_do_not_mention_proposals(site, revision):
     db.run(comments.add_comment, member, place=("", ""), quote="", text="Agreed.", **target)
     for path in (draft, f"{draft}/comments", text, f"{text}/passages/-/-"):
         assert "and proposals" not in site.get(member, path), path
+
+
+def test_posted_consent_to_corrections_is_not_recorded_and_can_be_resent(site, revision):
+    site.scenario.open(deadline=site.scenario.staff.at + timedelta(days=20))
+    consents = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
+    first, second = (site.scenario.sign(1, consents=consents, key="same-form").signoff for _ in range(2))
+    assert (second.id, second.consents.corrections) == (first.id, False)
 
 
 @pytest.mark.parametrize("path", ["/association/letterhead", "/drafts/{}/review"])

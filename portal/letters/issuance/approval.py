@@ -84,11 +84,14 @@ def build_approval_details(
     if act.member_id and campaigns.get_participant(session, view.campaign_id, act.member_id).state == "left":
         is_identified = False  # The Exhibits page is closed to it.
     exhibits = list(_list_exhibits(session, act, view, is_identified=is_identified))
-    return ApprovalDetails(style.language, list(_list_terms(view, style)), exhibits, note, rows)
+    return ApprovalDetails(style.language, list(_list_terms(session, view, style)), exhibits, note, rows)
 
 
-def _list_terms(view: RoundView | DraftTerms, style: DateStyle) -> Iterator[tuple[LazyMessage, str]]:
+def _list_terms(
+    session: Session, view: RoundView | DraftTerms, style: DateStyle
+) -> Iterator[tuple[LazyMessage, str]]:
     is_draft, texts = isinstance(view, DraftTerms), view.consent_texts["texts"]
+    pdf = drafting.load_revision(session, view.revision_id).document.pdf
     yield msg("Letter"), get_localized_text(view.subject, style.language)
     status = (
         msg(
@@ -106,7 +109,7 @@ def _list_terms(view: RoundView | DraftTerms, style: DateStyle) -> Iterator[tupl
     yield from (
         (label, get_localized_text(texts[key], style.language))
         for key, label in CONSENT_LABELS.items()
-        if key in texts
+        if key in texts and not (pdf and key == "corrections")
     )
 
 

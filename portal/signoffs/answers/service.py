@@ -50,6 +50,7 @@ from portal.signoffs.models import (
 from portal.signoffs.preconditions import (
     WITHDRAWAL_CHANGED_MESSAGE,
     SubmissionRef,
+    fit_corrections,
     get_current_digests,
     get_current_submission,
     get_withdrawal_effect,
@@ -148,6 +149,7 @@ def submit_signoff(
     other = parse_printed_person(row.frame, line.member_id, naming, printed_person)
     receipt = find_receipt_by_key(session, line, key)
     if receipt is not None:
+        fitted = fit_corrections(session, row.revision_id, fitted)
         _require_same_answer(
             receipt.signoff, decision, fitted, reason, reservation, None if printed_person is None else other
         )

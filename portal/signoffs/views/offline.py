@@ -175,6 +175,7 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
         round=view,
         line=line,
         works=submission.works,
+        is_pdf=revision.document.pdf is not None,
         form=form,
         problems=problems,
         accepts_answers=view.accepts_answers(act.at),

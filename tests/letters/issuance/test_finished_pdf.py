@@ -6,6 +6,7 @@ import pytest
 
 from portal import db
 from portal.audit import log
+from portal.correspondence.letter_email import build_draft
 from portal.letters.issuance import preview
 from portal.letters.issuance import service as issuance
 from portal.letters.service import get_issue
@@ -29,7 +30,16 @@ def test_previews_supplement_and_receipt_use_the_approved_file(site, tmp_path):
     digest = publish_pdf(staff, scenario.letter_id, make_pdf("Lower the fee."), house.files).document.pdf.file
     issued = issue_letter(site.app, scenario)
     token = issued.send_supplement()
-    approval = site.app.test_client().get(f"/sign/{token}/preview.pdf").data
+    response = site.app.test_client().get(f"/sign/{token}/preview.pdf")
+    number = scenario.round.revision_number
+    assert f"revision-{number}.pdf" in response.headers["Content-Disposition"]
+    approval = response.data
+    assert f"Revision:{number}" in read_pages(approval)[1]
+    assert "社名の掲載" in read_pages(approval)[-1]
+    assert "字句修正" not in read_pages(approval)[-1]
+    note = db.read(build_draft, staff, issue_id=issued.issue.id, house=house).note
+    assert f"verification number is {issued.issue.reference}" in note
+    assert "dated" not in note
     signoff = scenario.sign(2).signoff
     scenario.round = db.run(close_round, staff, round_id=scenario.round.id)
     draft = preview.render_draft(staff, round_id=scenario.round.id, edition="public", house=house).pdf
@@ -43,6 +53,7 @@ def test_previews_supplement_and_receipt_use_the_approved_file(site, tmp_path):
         assert data.startswith(house.files.get(digest))
         assert "".join(read_pages(data)).count("Lowerthefee.") == 1
     assert f"Supplementtotheletter{issued.issue.reference}" in read_pages(supplement)[1]
+    assert f"Verificationno.:{issue.reference}Registeredon:" in read_pages(supplement)[1]
     (tmp_path / "supplement.pdf").write_bytes(supplement)
     assert check_file(tmp_path / "supplement.pdf", house=house).genuine
 

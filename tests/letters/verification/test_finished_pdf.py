@@ -127,7 +127,7 @@ def test_letter_compressed_by_another_zlib_is_genuine(monkeypatch):
 
 
 @pytest.mark.rendering
-@pytest.mark.parametrize(("language", "digest"), [("en", "7ec08ee576cdfff6"), ("ja", "eb7214758bb0e632")])
+@pytest.mark.parametrize(("language", "digest"), [("en", "f997d7e95960a2f2"), ("ja", "9521714404907b1e")])
 def test_output_is_pinned(language, digest):
     """Once layout 8 is released, a change to these digests makes genuine letters look forged."""
     projection, schedule = project(language=language)

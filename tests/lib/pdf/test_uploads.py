@@ -9,7 +9,7 @@ from pikepdf import Dictionary, Name
 from PIL import Image
 
 from portal.lib.pdf.uploads import service
-from portal.lib.pdf.uploads.service import UnusablePdfError, clean_pdf, count_pages, render_pages
+from portal.lib.pdf.uploads.service import UnusablePdfError, clean_pdf, render_pages
 from tests.support.pdf_files import build_pdf, make_pdf, save_pdf
 
 SCRIPT = {"/S": Name.JavaScript, "/JS": "SECRET script"}
@@ -208,7 +208,6 @@ def test_images_are_bounded_and_show_japanese_without_an_embedded_font():
     assert len(scan) < 300_000
     assert blank not in (text, form)
     assert [Image.open(io.BytesIO(image)).size for image in (text, tall)] == [(700, 991), (14, 1400)]
-    assert count_pages(save_pdf(pdf)) == 5
 
 
 def with_catalog_entry(key, value):

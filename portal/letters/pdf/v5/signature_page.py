@@ -13,8 +13,9 @@ from portal.lib.pdf.pagination import DrawingBlock, FlowBlock
 _LABELS: Final = {
     "title": {"en": "Signatures", "ja": "署名欄"},
     "subject": {"en": "Subject:", "ja": "件名"},
-    "reference": {"en": "Reference:", "ja": "文書番号"},
-    "date": {"en": "Date of issue:", "ja": "発行日"},
+    "reference": {"en": "Verification no.:", "ja": "検証用番号"},
+    "revision": {"en": "Revision:", "ja": "版番号"},
+    "date": {"en": "Registered on:", "ja": "登録日"},
     "scope_one": {
         "en": "This page forms part of the {document} on the preceding page.",
         "ja": "本署名欄は、前ページの書面と一体をなすものです。",
@@ -27,17 +28,18 @@ _LABELS: Final = {
 
 
 def layout_signature_page_head(letter: LayoutContext) -> Iterator[FlowBlock]:
-    """Yield the heading, subject, reference and date. The uploaded pages have the letterhead."""
+    """Yield the heading, subject, reference and date. The uploaded pages have their own number and date."""
     language, pages = letter.label_languages[0], letter.uploaded_pages
     labels = {key: texts[language] for key, texts in _LABELS.items()}
     yield build_heading(labels["title"], language, bookmark=labels["title"], after=12)
     for key, value, value_language in (
         ("subject", letter.record["subject"][letter.main_language], letter.main_language),
+        ("revision", str(letter.record["revision"]["number"]) if letter.is_for_approval else "", language),
         ("reference", letter.reference, language),
         ("date", "" if letter.draft else format_date(letter, letter.day, language), language),
     ):
         if value:
-            yield build_paragraph(value, value_language, label=labels[key], indent=76, justify=False, after=3)
+            yield build_paragraph(value, value_language, label=labels[key], indent=92, justify=False, after=3)
     yield DrawingBlock(
         0.0, lambda canvas, x, top: canvas.rule(x, top, x + WIDTH, colour=HAIRLINE_GREY), before=8, after=14
     )

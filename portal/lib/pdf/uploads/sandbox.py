@@ -72,7 +72,7 @@ def _identify_paper(document: pdfium.PdfDocument) -> str:
 def _render(data: bytes, numbers: list[int], width: int) -> dict[str, Any]:
     document = rendering.open_document(data)
     pages = (document[number - 1] for number in numbers if 1 <= number <= len(document))
-    return {"pages": len(document), "files": [rendering.render_webp(page, width) for page in pages]}
+    return {"files": [rendering.render_webp(page, width) for page in pages]}
 
 
 def _main() -> None:

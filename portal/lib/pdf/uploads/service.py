@@ -91,10 +91,6 @@ def render_pages(data: bytes, numbers: Iterable[int], width: int = 1240) -> list
     return list(_call_sandbox("render", data, numbers=list(numbers), width=width)["files"])
 
 
-def count_pages(data: bytes) -> int:
-    return int(_call_sandbox("render", data, numbers=[], width=0)["pages"])
-
-
 def _call_sandbox(operation: str, data: bytes, **options: Any) -> Any:
     request = json.dumps([operation, options, _CPU_SECONDS, _MEGABYTES])
     command = [sys.executable, "-m", "portal.lib.pdf.uploads.sandbox", request]
