@@ -6,12 +6,12 @@ import runpy
 import sys
 import warnings
 from functools import cached_property
-from pathlib import Path
 
 import pytest
 from stdnum.exceptions import InvalidChecksum
 
 from portal import _compat
+from portal.api.openapi import build_openapi_document
 from portal.core.actor import Actor
 from portal.signoffs.answers import service as answers
 from portal.web.forms import StepUpForm
@@ -22,7 +22,6 @@ from tools.surface.names import check_module
 from tools.surface.snapshots import load_snapshots
 
 RELEASES = load_snapshots()
-PAST_CHANGES = Path(__file__).with_name("compat_past_changes.txt").read_text("utf-8").splitlines()
 
 
 @pytest.fixture(autouse=True)
@@ -49,7 +48,6 @@ def test_released_routes_commands_settings_and_api_are_compatible(app, tmp_path)
 def test_released_python_names_accept_the_same_calls(version):
     modules = RELEASES[version]["python"]
     problems = [problem for path, names in modules.items() for problem in check_module(path, names)]
-    problems = [problem for problem in problems if problem not in PAST_CHANGES]
     assert not problems, "\n".join(problems)
 
 
@@ -200,3 +198,10 @@ def test_old_name_calls_an_override_under_the_new_name(box_class):
             return super().scale(factor) + 1
 
     assert Padded().grow(1) == 3
+
+
+def test_response_field_with_a_default_is_still_promised_except_in_an_error():
+    schemas = build_openapi_document()["components"]["schemas"]
+    assert "collects_works" in schemas["Campaign"]["required"]
+    assert "problems" not in schemas["Problem"]["required"]
+    assert "passage" not in schemas["Fault"]["required"]

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Annotated, Any, Final
 
-from pydantic import Field
+from pydantic import ConfigDict, Field
 from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 
 from portal.api.rest.operations import API_PREFIX, IDEMPOTENCY_KEY_PATTERN, TOKEN_PATH, Operation
@@ -17,6 +17,8 @@ from portal.api.v1 import GROUPS, OPERATIONS
 
 Json = dict[str, Any]
 References = Mapping[type, Json]
+_OMITS_DEFAULTS: Final = ConfigDict(json_schema_extra=None)
+"""Unlike other responses, an error leaves out the fields that do not apply."""
 
 _TEXT: Final = {"type": "string"}
 _ERROR_DESCRIPTIONS: Final = {
@@ -41,6 +43,8 @@ _ERROR_DESCRIPTIONS: Final = {
 class Fault(ResponseModel):
     """One validation error in a request."""
 
+    model_config = _OMITS_DEFAULTS
+
     where: str
     what: str
     passage: Annotated[str | None, Field(description="Text that may mention a withheld name or title.")] = (
@@ -53,6 +57,8 @@ class Fault(ResponseModel):
 
 class Problem(ResponseModel):
     """An error response (RFC 9457), in the language of Accept-Language."""
+
+    model_config = _OMITS_DEFAULTS
 
     type: Annotated[str, Field(description="A URI whose fragment, after `#`, is a stable error code.")]
     status: int

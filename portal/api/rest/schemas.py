@@ -73,10 +73,19 @@ class RequestModel(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
 
+def _require_every_field(schema: dict[str, Any]) -> None:
+    """Describe a response as complete. Its defaults serve only to read the answers of earlier releases."""
+    schema["required"] = list(schema["properties"])
+    for field in schema["properties"].values():
+        field.pop("default", None)
+
+
 class ResponseModel(BaseModel):
     """Base class of responses. Only the declared fields of a service's result are exposed."""
 
-    model_config = ConfigDict(from_attributes=True, frozen=True, defer_build=True)
+    model_config = ConfigDict(
+        from_attributes=True, frozen=True, defer_build=True, json_schema_extra=_require_every_field
+    )
 
     @classmethod
     def of(cls, view: object, /, **overrides: object) -> Self:

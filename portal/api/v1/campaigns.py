@@ -94,11 +94,11 @@ class Addressee(ResponseModel):
     person: Texts
     address: dict[str, list[str]]
     email: str | None
-    recipients: list[str]
-    cc: list[str]
+    recipients: list[str] = Field(default_factory=list)
+    cc: list[str] = Field(default_factory=list)
     statement: Annotated[
         bool, Field(description="True for a statement, which has no recipient and only a public edition.")
-    ]
+    ] = False
 
 
 class Campaign(ResponseModel):
@@ -110,7 +110,7 @@ class Campaign(ResponseModel):
     summary: Texts
     addressee: Addressee
     order_rule: str
-    collects_works: bool
+    collects_works: bool = True
     created_at: datetime
 
 
@@ -190,12 +190,12 @@ class Exhibit(ResponseModel):
     url: str | None
     prompt: str | None
     product: str | None
-    work: str | None
+    work: str | None = None
     captured_at: datetime
     file_name: str
     size: int
     sha256: str
-    addressee_only: bool
+    addressee_only: bool = False
 
 
 def _serialize_campaign(view: campaigns.CampaignView) -> Campaign:

@@ -127,9 +127,9 @@ class Delivery(ResponseModel):
     dispatched_at: datetime | None
     confirmed_at: datetime | None
     failed_at: datetime | None
-    is_copy: Annotated[bool, Field(description="True for a Cc address.")]
-    subject: str | None
-    cover_note: str | None
+    is_copy: Annotated[bool, Field(description="True for a Cc address.")] = False
+    subject: str | None = None
+    cover_note: str | None = None
     void_reason: Annotated[str | None, Field(description="Set if staff voided it. Lists then omit it.")] = (
         None
     )

@@ -151,7 +151,7 @@ class NewDraft(Draft):
     """A new draft, with notices of what the import omitted or changed, and the role of each text block."""
 
     notices: list[Notice]
-    assignments: list[Assignment]
+    assignments: list[Assignment] = Field(default_factory=list)
 
 
 class PdfPreview(ResponseModel):
@@ -268,8 +268,10 @@ class Clause(ResponseModel):
     citation: str
     source: str
     contested_by: str
-    review: Annotated[str, Field(description="Who drafted, checked and reviewed the wording, in English.")]
-    model_drafted: bool
+    review: Annotated[
+        str, Field(description="Who drafted, checked and reviewed the wording, in English.")
+    ] = ""
+    model_drafted: bool = False
     verified_on: Annotated[
         date | None, Field(description="When an AI model checked the citation. This is not a legal review.")
     ]

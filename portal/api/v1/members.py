@@ -5,6 +5,7 @@ from datetime import date, datetime
 from typing import Annotated, Literal
 
 from pydantic import Field
+from pydantic.json_schema import SkipJsonSchema
 from sqlalchemy.orm import Session
 
 from portal.api.rest.operations import OperationGroup
@@ -138,14 +139,14 @@ class Difference(ResponseModel):
     absent: Annotated[
         list[str], Field(description="The IDs of members missing from the file. They are not removed.")
     ]
-    report: TableReport
+    report: TableReport | SkipJsonSchema[None] = None
 
 
 class Imported(ResponseModel):
     """The members that were created or updated."""
 
     members: list[Member]
-    report: TableReport
+    report: TableReport | SkipJsonSchema[None] = None
 
 
 class Seat(ResponseModel):

@@ -88,7 +88,7 @@ class Round(ResponseModel):
     rule: dict[str, Any]
     joint_issuers: Annotated[
         list[str], Field(description="The member IDs of the joint issuers. `rule` requires each to sign.")
-    ]
+    ] = Field(default_factory=list)
     visibility: signoffs.Visibility
     opened_at: datetime
     deadline: datetime
@@ -118,7 +118,7 @@ class Quorum(ResponseModel):
     reached: bool
     certain: Annotated[
         bool, Field(description="Whether the quorum is met however the remaining members answer.")
-    ]
+    ] = False
     roll: int
     approved: int
     held: int

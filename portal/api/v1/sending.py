@@ -91,7 +91,7 @@ class SentLetter(Round):
     """The vote that was opened, and how a new letter was imported."""
 
     notices: list[Notice]
-    assignments: list[Assignment]
+    assignments: list[Assignment] = Field(default_factory=list)
 
 
 class AddedSigner(ResponseModel):
@@ -100,7 +100,7 @@ class AddedSigner(ResponseModel):
     member_id: str
     names: Texts
     added_at: datetime
-    notices: list[Notice]
+    notices: list[Notice] = Field(default_factory=list)
 
 
 def _list_match_notices(matches: Iterable[Match], language: str) -> list[Notice]:

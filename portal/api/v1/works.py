@@ -55,7 +55,9 @@ class Work(ResponseModel):
     title_en: str
     romanised: str
     reading: str
-    creators: Annotated[list[str], Field(description="Authors, artists or directors.")]
+    creators: Annotated[list[str], Field(description="Authors, artists or directors.")] = Field(
+        default_factory=list
+    )
     kind: works.WorkKind
     published: str
     identifiers: list[Identifier]
