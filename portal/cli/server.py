@@ -91,6 +91,13 @@ def _prepare_host(_context: click.Context, _option: click.Parameter, host: str |
     return host
 
 
+def _prepare_port(_context: click.Context, _option: click.Parameter, port: int | None) -> int | None:
+    """Make the default base URL follow ``--port``, before the application loads."""
+    if port:
+        os.environ["PORT"] = str(port)
+    return port
+
+
 def _require_loopback(host: str) -> None:
     if not ip_address(host).is_loopback:
         refuse_to_start(
@@ -116,7 +123,7 @@ def _choose_port(settings: Settings, host: str | None) -> int:
 
 @group.command("up")
 @click.option("--workers", type=click.IntRange(1), default=2, show_default=True, help="web worker processes")
-@click.option("--port", type=click.IntRange(1, 65535), help="local port, if it differs from the base URL's")
+@click.option("--port", type=click.IntRange(1, 65535), callback=_prepare_port, help="port to listen on")
 @click.option(
     "--host", callback=_prepare_host, help="IP address to listen on behind a proxy, such as 0.0.0.0"
 )

@@ -4,6 +4,9 @@ A checkout keeps ``templates/``, ``static/`` and ``migrations/`` beside ``portal
 the package (see ``deploy/build_hook.py``).
 """
 
+import shlex
+import shutil
+import sys
 from pathlib import Path
 from typing import Final
 
@@ -21,3 +24,9 @@ MIGRATIONS_DIR: Final = _RESOURCES_DIR / "migrations"
 def get_default_data_dir() -> Path:
     """Return ``var/`` in a checkout, otherwise the platform's user data folder."""
     return PACKAGE_DIR.parent / "var" if IS_CHECKOUT else user_data_path("rensho", appauthor=False)
+
+
+def format_command(arguments: str) -> str:
+    """Return the shell command for ``rensho ARGUMENTS``. Installing only the requirements adds no script."""
+    program = "rensho" if shutil.which("rensho") else f"{shlex.quote(sys.executable)} -m portal"
+    return f"{program} {arguments}"

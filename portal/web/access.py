@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar, cast
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
-from flask import Blueprint, abort, current_app, redirect, request, session, url_for
+from flask import Blueprint, abort, current_app, g, redirect, request, session, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
 from werkzeug.exceptions import BadRequest
@@ -208,6 +208,10 @@ def reject_malformed_request() -> None:
     """
     settings = current_settings()
     if request.endpoint not in PROBE_ENDPOINTS and _get_host_name() not in settings.hosts:
+        if request.method in SAFE_METHODS:
+            # The error page links there. A redirect would loop behind a proxy that rewrites Host.
+            query = quote(request.query_string, safe="%&=+/")
+            g.canonical_url = f"{settings.base_url}{quote(request.path)}?{query}".removesuffix("?")
         raise PortalError(msg("This portal is available only at %(address)s.", address=settings.base_url))
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):
         raise NotFound

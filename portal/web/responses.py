@@ -134,12 +134,14 @@ def _build_error_response(
     try:
         return _render_error(status, code, message, problems)
     except (DatabaseBusyError, SQLAlchemyError):  # The page header queries the signed-in user.
-        return _render_fallback_page(_get_error_heading(status, code), message), status
+        return render_fallback_page(_get_error_heading(status, code), message), status
 
 
 def _get_error_heading(status: int, code: str) -> LazyMessage:
     if code == DatabaseUnreachableError.code or (status == 500 and db.has_committed(current_request_id())):
         return msg("Result unknown")
+    if "canonical_url" in g:
+        return msg("This page is at another address")
     return msg("Page not found") if status == 404 else msg("Request failed")
 
 
@@ -176,6 +178,7 @@ def _render_error(
         problems=problems,
         request_id=current_request_id(),
         saved_form=capture_form(),
+        canonical_url=g.get("canonical_url"),
     )
     return page, status
 
@@ -186,7 +189,7 @@ def handle_portal_error(error: PortalError) -> ResponseReturnValue:
     return add_retry_after(_build_error_response(error.status, error.code, error.sentence, problems), error)
 
 
-def _render_fallback_page(heading: LazyMessage, message: LazyMessage) -> str:
+def render_fallback_page(heading: LazyMessage, message: LazyMessage) -> str:
     """Render an error page, including the user's input, without using the database."""
     page_language, form = (
         g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE_LANGUAGE,

@@ -11,6 +11,7 @@ from flask_login import current_user
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
+from portal.core.paths import format_command
 from portal.core.permissions import Permission
 from portal.correspondence.views.base import get_association_date
 from portal.dashboard import charts, exports, getting_started, ical, letter_list, stats, todo
@@ -44,6 +45,7 @@ def home() -> ResponseReturnValue:
             letters=public_letters,
             form=VerifyForm(),
             needs_setup=not public_letters and db.read(members.needs_setup, act),
+            format_command=format_command,
         )
     user = get_signed_in_user()
     if user.seat_id is None and not user.is_mailbox_session:

@@ -72,8 +72,7 @@ def run_quick_checks(installation: Installation, act: Actor, *, show_errors: boo
     yield from _check_seal_expiry(installation, act)
     yield from _check_jobs(act, show_errors=show_errors)
     yield from _check_mail_queue(installation, act)
-    if db.read(_has_overdue_work, act, is_mail_held=installation.settings.lacks_mail_server):
-        yield Finding(Level.warning, msg("Background tasks are overdue. Check that the worker is running."))
+    yield from check_worker(installation.settings, act)
     yield from check_backups(installation.settings, act)
 
 
@@ -155,6 +154,12 @@ def _check_mail_queue(installation: Installation, act: Actor) -> Iterator[Findin
     status = db.read(get_queue_status, act)
     if status.paused_since is not None:
         yield Finding(Level.error, msg("Sending emails is paused. %(reason)s", reason=status.reason or ""))
+
+
+def check_worker(settings: Settings, act: Actor) -> Iterator[Finding]:
+    """Yield a warning if work has waited for so long that the worker has probably stopped."""
+    if db.read(_has_overdue_work, act, is_mail_held=settings.lacks_mail_server):
+        yield Finding(Level.warning, msg("Background tasks are overdue. Check that the worker is running."))
 
 
 def _has_overdue_work(session: Session, act: Actor, *, is_mail_held: bool) -> bool:

@@ -15,9 +15,10 @@ from portal.config import Settings
 from portal.core.errors import NotFound
 from portal.letters.installation import Installation
 from portal.ops.monitoring import csp_reports, proxies
-from portal.ops.monitoring.health import ReadinessProbe, can_serve_pages
+from portal.ops.monitoring.health import ReadinessProbe
 from portal.web import access
 from portal.web.responses import CSP_REPORT_PATH
+from portal.web.schema_gate import SchemaCheck
 
 if TYPE_CHECKING:
     from portal.ops.monitoring.metrics import MetricsRecorder
@@ -47,9 +48,11 @@ def _has_bearer_token(token: str) -> bool:
 def init(app: Flask, house: Installation, measures: MetricsRecorder | None) -> None:
     """Register the endpoints for load balancers, service managers, Prometheus and CSP reports."""
     readiness = ReadinessProbe(house)
+    schema = SchemaCheck()
 
     def healthz() -> Response:
-        if not can_serve_pages(house):
+        """Fail only for a database that is not migrated: restarting a node does not end an outage."""
+        if schema.is_behind():
             return Response("not ok\n", 503, mimetype="text/plain")
         return Response("ok\n", mimetype="text/plain")
 

@@ -18,7 +18,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.ops import alerts
 from portal.ops.backup import download
-from portal.ops.monitoring.checks import Finding, Level
+from portal.ops.monitoring.checks import Finding, Level, check_worker
 from portal.ops.monitoring.proxies import check_proxy_count
 from portal.ops.status import service
 from portal.web.access import route
@@ -40,6 +40,12 @@ LEVEL_LABELS: Final[Mapping[Level, tuple[LazyMessage, str]]] = {
 def _list_alerts() -> list[alerts.Alert]:
     act = current_actor()
     return alerts.list_alerts(current_installation(), act) if Role.administrator in act.roles else []
+
+
+@bp.app_template_global("is_worker_overdue")
+def _is_worker_overdue() -> bool:
+    settings = current_installation().settings
+    return not (settings.demo or settings.rehearsal) and any(check_worker(settings, current_actor()))
 
 
 @route(bp, "/settings/status", Permission.association_edit)

@@ -3,7 +3,6 @@
 import os
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 from flask import Flask
@@ -130,22 +129,22 @@ def test_interrupted_write_leaves_no_partial_file(tmp_path, monkeypatch):
 
 
 def test_file_and_directories_are_synced_before_put_returns(tmp_path, monkeypatch):
-    synced: list[str] = []
+    synced: list[int] = []
     real = os.fsync
 
     def record_fsync(handle: int) -> None:
-        synced.append(str(Path(f"/proc/self/fd/{handle}").readlink()))
+        synced.append(os.fstat(handle).st_ino)
         real(handle)
 
     monkeypatch.setattr("portal.lib.storage.backend.os.fsync", record_fsync)
     store = FileStore(FolderBackend(tmp_path / "files"))
     digest = store.put(b"a file")
     folder = tmp_path / "files" / digest[7:9]
-    assert synced[-2:] == [str(folder), str(folder.parent)]
-    assert any(path.startswith(f"{folder}/.") for path in synced)
+    assert synced[-2:] == [folder.stat().st_ino, folder.parent.stat().st_ino]
+    assert next(folder.iterdir()).stat().st_ino in synced
     synced.clear()
     store.put(b"a file")  # Another writer may have stored it without syncing yet.
-    assert synced == [str(folder), str(folder.parent)]
+    assert synced == [folder.stat().st_ino, folder.parent.stat().st_ino]
 
 
 @pytest.mark.integration

@@ -1,0 +1,76 @@
+"""Starting from a checkout in which only the requirements are installed."""
+
+import gettext
+import os
+import runpy
+import sys
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from portal import config, db
+from portal.cli import up
+from portal.core.actor import system_actor
+from portal.core.i18n.compilation import compile_catalogues
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.jobs.queue import enqueue_job
+from portal.members import service as members
+from portal.web.schema_gate import hold_requests_until_migrated
+from tests.cli.runner import build_environment
+from tests.identity.pages import small_app
+from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.sessions import client_for
+
+
+@pytest.mark.parametrize(
+    ("env", "url"),
+    [({}, "http://localhost:8123"), ({"RENSHO_BASE_URL": "https://a.example"}, "https://a.example")],
+)
+def test_wsgi_script_runs_up_and_default_url_follows_port(tmp_path, monkeypatch, env, url):
+    monkeypatch.setattr(os, "environ", build_environment(RENSHO_DATA=str(tmp_path), **env))
+    monkeypatch.setattr(sys, "argv", ["wsgi.py", "--port", "8123"])
+    monkeypatch.setattr(up, "callback", lambda **_: sys.exit(config.from_environment(os.environ).base_url))
+    with pytest.raises(SystemExit, match=url):
+        runpy.run_path(str(config.ROOT / "wsgi.py"), run_name="__main__")
+
+
+def test_missing_or_outdated_catalogue_is_compiled(tmp_path):
+    source = tmp_path / "ja/LC_MESSAGES/messages.po"
+    source.parent.mkdir(parents=True)
+    for text in ("手紙", "書簡"):
+        source.write_text(f'msgid "Letter"\nmsgstr "{text}"\n', "utf-8")
+        compile_catalogues(tmp_path)
+        with source.with_suffix(".mo").open("rb") as compiled:
+            assert gettext.GNUTranslations(compiled).gettext("Letter") == text
+        os.utime(compiled.name, (0, 0))
+
+
+def test_pages_give_a_command_until_the_database_is_migrated(sqlite_database, tmp_path, monkeypatch, caplog):
+    monkeypatch.setenv("PATH", "")
+    app = small_app(tmp_path)
+    hold_requests_until_migrated(app)
+    client = app.test_client()
+    for response in (client.get("/"), client.post("/sign-in")):
+        assert response.status_code == 503
+        assert "-m portal up" in response.text
+    assert caplog.text.count("-m portal up") == 1
+    stamp_head_revision(sqlite_database)
+    assert "-m portal init" in client.get("/").text
+    monkeypatch.setattr(db, "is_schema_behind", lambda _: pytest.fail("checked again"))
+    assert client.get("/").status_code == 200
+
+
+def test_staff_are_told_when_no_worker_is_running(sqlite_database, tmp_path):
+    act = system_actor(datetime.now(UTC))
+    db.run(members.set_association, act, code="FCA", names={"en": "FCA"}, address={}, contact="a@fca.example")
+    person = db.run(identity.create_person, act, email="a@fca.example", name="Aya", language="en")
+    seat = db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[Role.officer])
+    client = client_for(small_app(tmp_path), person.id, seat.id)
+    assert "worker is running" not in client.get("/").text
+    db.run(lambda session, act: enqueue_job(session, "test", "test", {}, act.at - timedelta(hours=1)), act)
+    assert "worker is running" in client.get("/").text
+
+
+def test_git_does_not_convert_line_endings():
+    assert "* -text" in (config.ROOT / ".gitattributes").read_text("utf-8").splitlines()
