@@ -46,6 +46,7 @@ from portal.members.registry.branding import load_branding
 from portal.members.seats.service import configure_request_revocation
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.failures.resend import FailedEmail, ResendPolicy
+from portal.notifications.queue_status import get_pause
 from portal.ops.settings import service as stored_settings
 from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
@@ -205,9 +206,15 @@ def verify_step_up(
         request_id = act.grant.request_id if act.grant else request_id  # A mailbox session has several.
         if not given["code"]:
             db.run(codes.send_request_code, act, request_id=request_id)
-            raise ValidationError(
-                [FieldError("code", msg("We have emailed you a code. Enter it to continue."))]
+            prompt = (
+                msg(
+                    "Email is delayed at the moment. "
+                    "If no code arrives in a few minutes, request a new one later."
+                )
+                if db.fetch(get_pause)
+                else msg("We have emailed you a code. Enter it to continue.")
             )
+            raise ValidationError([FieldError("code", prompt)])
         factor, renewed = codes.renew_code_session(
             act, request_id=request_id, session_token=token, code=given["code"]
         )

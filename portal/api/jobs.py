@@ -20,9 +20,11 @@ from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult
 
 def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
     hour = timedelta(hours=1)
-    jobs.add_handler(
-        Lane.webhooks, delivery.WEBHOOK_JOB, delivery.make_webhook_handler(installation.settings.secrets)
+    settings = installation.settings
+    deliver = delivery.make_webhook_handler(
+        settings.secrets, loopback=settings.private_servers, private=settings.private_servers
     )
+    jobs.add_handler(Lane.webhooks, delivery.WEBHOOK_JOB, deliver)
     jobs.add_periodic(
         Lane.fast,
         "api.webhooks",

@@ -113,6 +113,7 @@ def webhooks_() -> ResponseReturnValue:
             form.verify_step_up(),
             url=form.url.data,
             kinds=kinds,
+            loopback=current_settings().private_servers,
             secret_key=current_settings().secrets,
         )
 

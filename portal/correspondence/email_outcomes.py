@@ -19,6 +19,7 @@ from portal.correspondence.service import log_delivery
 from portal.letters import service as letters
 from portal.members import service as members
 from portal.notifications import outbox
+from portal.notifications.email_states import select_messages
 
 DELETED: Final = "deleted from the outbox"
 """Stored as the reason if the message was erased before its outcome was recorded. The pages translate it."""
@@ -27,10 +28,16 @@ DELETED: Final = "deleted from the outbox"
 def _select_outdated() -> sa.Select[Delivery]:
     message_state = outbox.select_message_state(Delivery.message_key)
     was_sent = Delivery.state.in_([DeliveryState.dispatched, DeliveryState.test_inbox])
+    message = select_messages()
+    has_new_note = sa.exists().where(
+        message.c.key == Delivery.message_key,
+        message.c.failed_mailboxes != sa.func.coalesce(Delivery.note, ""),
+    )
     return sa.select(Delivery).where(
         sa.or_(
             sa.and_(Delivery.state == DeliveryState.queued, message_state.is_distinct_from("queued")),
             sa.and_(was_sent, message_state == "bounced"),
+            sa.and_(was_sent, has_new_note),
         )
     )
 
@@ -49,10 +56,11 @@ def record_outcomes(session: Session, act: Actor) -> bool:
             row.dispatched_at, row.dispatched_by = status.sent_at, row.prepared_by
             row.tracking = status.accepted_as[:200]
             _change_state(session, act, row, DeliveryState.dispatched)
-        elif status.state == "sent":
+        elif row.state is DeliveryState.queued and status.state == "sent":
             _change_state(session, act, row, DeliveryState.test_inbox)
+        row.note = status.error
         if status.state != "sent":
-            row.failed_at, row.note = act.at, status.error
+            row.failed_at = act.at
             _change_state(session, act, row, DeliveryState.failed)
             _notify_staff(session, act, row)
     return bool(rows)

@@ -61,6 +61,7 @@ class Signer:
     has_link: bool = False
     is_locked: bool = False
     details: tuple[str, ...] = ()
+    failed_mailboxes: str | None = None
 
     @property
     def is_undelivered(self) -> bool:
@@ -193,7 +194,14 @@ def _get_signers(
     for member_id, people in users.items():
         for seat in people:
             state = get_email_state(mail.id, mail.state) if (mail := messages.get(seat.id)) else None
-            signers.setdefault(member_id, []).append(Signer(seat.person_name, seat.email, state))
+            signers.setdefault(member_id, []).append(
+                Signer(
+                    seat.person_name,
+                    seat.email,
+                    state,
+                    failed_mailboxes=mail.failed_mailboxes if mail else None,
+                )
+            )
     without_signer = tuple(member_id for member_id in member_ids if member_id not in signers)
     for row in query_invitees(session, without_signer):
         signers.setdefault(row.member_id, []).append(_to_signer(row))
@@ -206,5 +214,10 @@ def _get_signers(
 def _to_signer(row: Any, **fields: Any) -> Signer:
     """Convert a row with a person's name and address, and the columns of their latest email, if any."""
     return Signer(
-        row.name, row.email, row.id and get_email_state(row.id, row.state), row.created_at, **fields
+        row.name,
+        row.email,
+        row.id and get_email_state(row.id, row.state),
+        row.created_at,
+        failed_mailboxes=row.failed_mailboxes,
+        **fields,
     )

@@ -86,6 +86,8 @@ def mark_bounced(session: Session, act: Actor, *, returned: dsn.Bounce, strict: 
     if message_id is None:
         return "unknown"
     row = db.lock_row(session, Message, message_id)
+    if _is_for_another_mailbox(returned, row.recipient):
+        return _note_failed_mailbox(row, returned)
     row.bounce_report = row.bounce_report or returned.digest
     if row.state in {MessageState.bounced, MessageState.failed}:
         return "known"
@@ -96,6 +98,25 @@ def mark_bounced(session: Session, act: Actor, *, returned: dsn.Bounce, strict: 
     row.secret, row.last_error = None, returned.reason
     session.flush()
     log.append(session, act, "notifications:message:bounced", row.id, {})
+    return "marked"
+
+
+def _is_for_another_mailbox(bounce: dsn.Bounce, recipient: str) -> bool:
+    """Return whether the report is about a mailbox behind *recipient*, such as one member of a group.
+
+    Domains are not compared, because servers rewrite them on the way to the recipient's own mailbox.
+    """
+    final = bounce.recipients[-1] if bounce.recipients else recipient
+    return final.rpartition("@")[0].lower() != recipient.rpartition("@")[0].lower()
+
+
+def _note_failed_mailbox(row: Message, bounce: dsn.Bounce) -> str:
+    """Add the mailbox to ``last_error``. The message stays sent, because others may have received it."""
+    notes = (row.last_error or "").splitlines()
+    note = f"{bounce.recipients[-1]} ({bounce.reason})"
+    if row.state is not MessageState.sent or note in notes or len(notes) >= dsn.MAX_RECIPIENTS:
+        return "known"
+    row.last_error = "\n".join([*notes, note])
     return "marked"
 
 

@@ -15,8 +15,12 @@ TEST_INBOX: Final = "test_inbox"
 
 
 def select_messages() -> sa.Subquery:
-    """Return a subquery of all messages, to join by ``key``."""
-    return sa.select(Message.id, Message.key, Message.created_at, Message.state).subquery()
+    """Return a subquery of all messages, to join by ``key``.
+
+    ``failed_mailboxes`` describes the bounces from behind the address of a message that remains sent.
+    """
+    failed = sa.case((Message.state == MessageState.sent, Message.last_error)).label("failed_mailboxes")
+    return sa.select(Message.id, Message.key, Message.created_at, Message.state, failed).subquery()
 
 
 def select_undelivered_addresses(since: datetime) -> sa.Select[str]:

@@ -443,6 +443,7 @@ class LatestMessage:
     at: datetime
     state: str
     id: str = ""
+    failed_mailboxes: str | None = None
 
 
 def get_latest_campaign_messages(
@@ -464,8 +465,10 @@ def get_latest_campaign_messages(
     else:
         rows = _query_latest_messages(session, id_variants, since, seat_ids)
     return {
-        seat_id: LatestMessage(template, at, state.value, message_id)
-        for seat_id, template, at, state, message_id in rows
+        seat_id: LatestMessage(
+            template, at, state.value, message_id, error if state is MessageState.sent else None
+        )
+        for seat_id, template, at, state, message_id, error in rows
         if not templates or template in templates
     }
 
@@ -482,7 +485,9 @@ def _select_latest_messages(
         keys = sa.select(Message.key).where(seat.in_(seat_ids)).correlate(None)
         candidates = candidates.where(Message.key.in_(keys))
     newest = candidates.group_by(seat, Message.template).subquery()
-    query = sa.select(seat, Message.template, Message.created_at, Message.state, Message.id)
+    query = sa.select(
+        seat, Message.template, Message.created_at, Message.state, Message.id, Message.last_error
+    )
     return query.join(newest, newest.c.id == Message.id).order_by(Message.id)
 
 

@@ -15,7 +15,7 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.jobs import queue
-from portal.notifications import failed_jobs, outbox
+from portal.notifications import failed_jobs, outbox, queue_status
 from portal.notifications.declarations import EMAILS
 from portal.notifications.email_states import TEST_INBOX, get_email_state
 from portal.notifications.failures import resend, warning
@@ -164,6 +164,12 @@ def get_mail_warning() -> warning.MailWarning | None:
     """Return the facts for ``notifications/warning.html``, or None unless the user is staff."""
     act = current_actor()
     return db.read(warning.get_mail_warning, act) if act.is_staff else None
+
+
+@bp.app_template_global()
+def is_mail_paused() -> bool:
+    """Return True while the whole queue is paused. The result does not depend on any recipient."""
+    return db.fetch(queue_status.get_pause) is not None
 
 
 @bp.app_template_global()

@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 from flask import current_app, request, url_for
 from itsdangerous import BadData, URLSafeTimedSerializer
 from werkzeug.exceptions import HTTPException, MethodNotAllowed
-from wtforms import BooleanField, SelectField
+from wtforms import BooleanField, HiddenField, SelectField
 
 from portal.core.i18n.messages import msg
 from portal.web.context import SAFE_METHODS, current_language
@@ -94,9 +94,9 @@ class SavedForm:
 
 
 def _format_field(name: str, value: str) -> tuple[str, str]:
-    """Return a field's label and display value. The label is empty if no form was built for the request."""
+    """Return a field's label and display value. The label is empty for a hidden or unknown field."""
     field = find_form_field(name)
-    if field is None:
+    if field is None or isinstance(field, HiddenField):
         return "", value
     if isinstance(field, BooleanField):
         value = msg("yes").render(current_language())

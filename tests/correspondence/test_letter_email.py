@@ -178,6 +178,11 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
     assert body.split() == f"{form['note']} {'-' * 30} {signature}".split()
     assert office.correspondence().is_delivered
 
+    bounces.process_bounces(now(), make_report(office.received()[0]["Message-ID"], "clerk@group.example"))
+    office.work()
+    assert office.states() == ["dispatched", "dispatched"]
+    assert "forwards to: clerk@group.example" in office.read(office.status)
+
     report = make_report(office.received()[0]["Message-ID"], TO)
     for _ in range(2):
         bounces.process_bounces(now(), report)

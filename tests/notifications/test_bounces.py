@@ -269,3 +269,15 @@ def test_strict_matching_ignores_bounces_of_other_mail_to_the_same_recipient(dat
 def test_newest_messages_of_an_overfull_mailbox_are_read():
     mailbox = b"From a\nold\n\n" * dsn.MAX_MESSAGES + b"From a\nnew"
     assert list(dsn.split_mailbox(mailbox))[-1] == b"new"
+
+
+def test_bounces_behind_a_group_address_are_noted_once_and_leave_the_message_sent(database, inbox):
+    name = f"<{send_message(to='legal@elm.example').id}@alliance.example>"
+    reports = [make_report(name, f"{user}@elm.example") for user in ("kim", "lee", "kim")]
+    assert [process(report)["marked"] for report in reports] == [1, 1, 0]
+    assert list_states() == ["sent"]
+    assert list_message_rows()[0].last_error.splitlines() == [
+        f"{user}@elm.example (550 5.1.1 no such user)" for user in ("kim", "lee")
+    ]
+    process(make_report(name, "Legal@internal.elm.example"))
+    assert list_states() == ["bounced"]

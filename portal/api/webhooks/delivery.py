@@ -163,13 +163,15 @@ def _enqueue_job(session: Session, payload: Mapping[str, Any], at: datetime) -> 
 
 
 def make_webhook_handler(
-    secret_key: Secrets, *, loopback: bool = False
+    secret_key: Secrets, *, loopback: bool = False, private: bool = False
 ) -> Callable[[Actor, Mapping[str, Any]], None]:
-    """Return the handler of `WEBHOOK_JOB`. *loopback* allows loopback URLs and is for tests only."""
+    """Return the handler of `WEBHOOK_JOB`. For *loopback* and *private*, see `EgressPolicy`."""
 
     def deliver(act: Actor, payload: Mapping[str, Any]) -> None:
         if request_args := db.read(_build_request, act, payload, secret_key):
-            status, detail, pause = _send_webhook(*request_args, loopback=loopback)
+            status, detail, pause = _send_webhook(
+                *request_args, policy=EgressPolicy(loopback=loopback, private=private)
+            )
             db.run(_record_attempt, act, payload=payload, status=status, detail=detail, pause=pause)
 
     return deliver
@@ -249,17 +251,17 @@ def post_webhook(
 
     Return the status and an empty string, or None and the reason why there was no response.
     """
-    return _send_webhook(url, headers, body, loopback=loopback)[:2]
+    return _send_webhook(url, headers, body, policy=EgressPolicy(loopback=loopback))[:2]
 
 
 def _send_webhook(
-    url: str, headers: Mapping[str, str], body: bytes, *, loopback: bool
+    url: str, headers: Mapping[str, str], body: bytes, *, policy: EgressPolicy
 ) -> tuple[int | None, str, timedelta]:
     """Like `post_webhook`, but also return how long to pause deliveries to the receiver."""
     pause = timedelta(0)
     try:
         response = http_client.send_request(
-            "POST", url, headers=headers, body=body, reach=EgressPolicy(loopback=loopback), seconds=TIMEOUT
+            "POST", url, headers=headers, body=body, reach=policy, seconds=TIMEOUT
         )
     except ValidationError:
         return None, "the address is not allowed", pause

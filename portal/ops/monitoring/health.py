@@ -24,6 +24,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.letters.installation import Installation
 from portal.lib.storage.backend import StorageUnavailableError
+from portal.notifications.queue_status import get_pause
 from portal.signoffs import metrics as vote_metrics
 
 READINESS_TIMEOUT: Final = 3.0
@@ -123,6 +124,14 @@ def _check_log(installation: Installation, _act: Actor) -> None:
     db.fetch(log.require_consistent, installation.log_key)
 
 
+def _check_mail(_installation: Installation, _act: Actor) -> LazyMessage | None:
+    pause = db.fetch(get_pause)
+    return msg("Sending emails is paused. %(reason)s", reason=pause.reason or "") if pause else None
+
+
+MAIL_CHECK: Final = HealthCheck("mail", _check_mail, msg("The email queue is not paused."))
+"""Reported to monitoring, but not a condition of readiness: a node can serve pages without email."""
+
 HEALTH_CHECKS: Final = (
     HealthCheck("database", _check_database, msg("The database is responding.")),
     HealthCheck("migrations", _check_migrations, msg("All database migrations have been applied.")),
@@ -163,6 +172,7 @@ class _CheckRun:
         try:
             for result in run_health_checks(installation, datetime.now(UTC)):
                 self.results[result.name] = result.good
+            self.results[MAIL_CHECK.name] = MAIL_CHECK.find(installation, datetime.now(UTC)).good
         finally:
             self.finished.set()
 
@@ -189,4 +199,4 @@ class ReadinessProbe:
                 run = self._last_run = _CheckRun(self._installation)
         run.finished.wait(max(0.0, READINESS_TIMEOUT - run.age))
         results = dict(run.results)
-        return {check.name: results.get(check.name, False) for check in HEALTH_CHECKS}
+        return {check.name: results.get(check.name, False) for check in (*HEALTH_CHECKS, MAIL_CHECK)}

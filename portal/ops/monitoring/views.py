@@ -15,7 +15,7 @@ from portal.config import Settings
 from portal.core.errors import NotFound
 from portal.letters.installation import Installation
 from portal.ops.monitoring import csp_reports, proxies
-from portal.ops.monitoring.health import ReadinessProbe
+from portal.ops.monitoring.health import MAIL_CHECK, ReadinessProbe
 from portal.web import access
 from portal.web.responses import CSP_REPORT_PATH
 from portal.web.schema_gate import SchemaCheck
@@ -60,7 +60,8 @@ def init(app: Flask, house: Installation, measures: MetricsRecorder | None) -> N
         """Return one line per check. The endpoint is public, so it gives names and results only."""
         results = readiness.answer()
         lines = "".join(f"{name}: {'ok' if is_ok else 'not ok'}\n" for name, is_ok in results.items())
-        return Response(lines, 200 if all(results.values()) else 503, mimetype="text/plain")
+        is_ready = all(is_ok for name, is_ok in results.items() if name != MAIL_CHECK.name)
+        return Response(lines, 200 if is_ready else 503, mimetype="text/plain")
 
     def metrics() -> Response:
         """Return the metrics to a caller with the token. Responds with 404 if no token is configured."""

@@ -10,12 +10,14 @@ from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from unittest.mock import Mock
 
 import pytest
 import sqlalchemy as sa
 from standardwebhooks import Webhook, WebhookVerificationError
 
 from portal import db
+from portal.api.jobs import register_jobs
 from portal.api.models import WebhookAttempt
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
@@ -369,3 +371,15 @@ def test_blocked_or_failed_webhook_call_returns_the_reason(monkeypatch) -> None:
     assert (status, connections) == (None, [("1.1.1.1", 8443)])
     assert "ConnectionRefusedError" in detail
     assert delivery.post_webhook("http://hooks.example/x", {}, b"")[1] == "the address is not allowed"
+
+
+@pytest.mark.parametrize("is_allowed", [False, True])
+def test_worker_reaches_loopback_only_if_private_servers_are_allowed(database, receiver, is_allowed):
+    registered(receiver.url, "letters:")
+    db.run(write, SYSTEM)
+    db.run(delivery.enqueue_webhooks, SYSTEM)
+    jobs = Mock()
+    register_jobs(jobs, Mock(settings=Mock(secrets=KEY, private_servers=is_allowed)))
+    _lane, _kind, deliver = jobs.add_handler.call_args.args
+    deliver(SYSTEM, *list_job_payloads())
+    assert bool(receiver.calls) is is_allowed

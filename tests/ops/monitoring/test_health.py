@@ -10,16 +10,18 @@ import pytest
 from portal import db
 from portal.audit import log
 from portal.core.actor import system_actor
+from portal.notifications.queue_status import pause_queue
 from portal.ops.monitoring import health
 from portal.signoffs import metrics
 from tests.identity.pages import small_app
 from tests.ops.monitoring.conftest import set_migration
 from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture
+from tests.support.scenarios.mail_queue import AT, enqueue_mail, list_message_rows
 from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.both_databases
 
-CHECK_NAMES = ["database", "migrations", "files", "seal", "clock", "log"]
+CHECK_NAMES = ["database", "migrations", "files", "seal", "clock", "log", "mail"]
 
 
 def list_failing_checks(installation, at=None) -> list[str]:
@@ -183,7 +185,17 @@ def test_readyz_times_out_a_hanging_check_and_starts_that_check_only_once(app, m
     try:
         for _ in range(5):
             response = app.test_client().get("/readyz")
-            assert (response.status_code, response.text) == (503, "database: ok\nmigrations: not ok\n")
+            assert (response.status_code, response.text) == (
+                503,
+                "database: ok\nmigrations: not ok\nmail: not ok\n",
+            )
         assert calls == [1]
     finally:
         release.set()
+
+
+def test_readyz_reports_paused_mail_without_failing(app):
+    enqueue_mail("request")
+    db.run(pause_queue, system_actor(AT), message=list_message_rows()[0])
+    response = app.test_client().get("/readyz")
+    assert (response.status_code, response.text.splitlines()[-1]) == (200, "mail: not ok")

@@ -1,0 +1,71 @@
+"""What signers and staff are told when email is paused or partly returned."""
+
+from datetime import UTC, datetime
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.notifications.models import Message
+from portal.signoffs.forms.links import LinkForm
+from portal.web.form_recovery import capture_form
+from tests.application.small_app import submit
+from tests.signoffs.requests.helpers import EMAIL, client_with, send_request, start_code_session
+from tests.signoffs.requests.test_access import get_signer_actor, sign
+from tests.support.sessions import client_for
+
+DELAYED = "Email is delayed at the moment."
+
+
+def update_messages(**values):
+    with db.get_database().write.begin() as connection:
+        connection.execute(sa.update(Message).values(**values))
+
+
+@pytest.fixture
+def post(app, monkeypatch):
+    monkeypatch.setitem(app.config, "WTF_CSRF_ENABLED", False)
+    client = app.test_client()
+    with client.session_transaction() as cookie:
+        cookie["language"] = "en"
+    return lambda path, **data: client.post(path, data=data, follow_redirects=True).text
+
+
+def test_code_pages_report_a_pause_for_every_address(vote, post):
+    token = send_request(vote)
+    assert DELAYED not in post("/sign-in/code", email="other@company.example")
+    update_messages(paused_since=datetime.now(UTC))
+    for page in (
+        post("/sign-in/code", email=EMAIL),
+        post("/sign-in/code", email="unknown@company.example"),
+        post(f"/sign/{token}/code", do="resend", task="works"),
+        post(f"/sign/{token}/resume", do="resend"),
+    ):
+        assert DELAYED in page
+        assert "is waiting to be sent" in page
+        assert "have sent" not in page
+
+
+def test_step_up_reports_a_pause(app, vote):
+    token = send_request(vote)
+    sign(vote, get_signer_actor(app, vote, token))
+    client = client_with(app, start_code_session(token, minutes=-16))
+    update_messages(paused_since=datetime.now(UTC))
+    assert (
+        DELAYED
+        in submit(client, f"/rounds/{vote.round.id}/withdraw", key="another-form-key", shown="undoes").text
+    )
+
+
+def test_status_names_the_mailbox_that_returned_a_request(app, vote):
+    send_request(vote)
+    update_messages(state="sent", secret=None, last_error="kim@company.example (550)")
+    page = client_for(app, vote.staff.person_id).get(f"/rounds/{vote.round.id}", follow_redirects=True).text
+    assert f"Sent to {EMAIL}, but returned" in page
+    assert page.count("kim@company.example (550)") == len(vote.member_ids)
+
+
+def test_recovered_input_omits_hidden_codes(app):
+    with app.test_request_context(method="POST", data={"task": "sign", "earlier": "unseen", "title": "CEO"}):
+        LinkForm()
+        assert [value for _label, value in capture_form().filled_fields] == ["CEO"]
