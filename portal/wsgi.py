@@ -4,7 +4,7 @@ import gc
 import os
 
 from portal.core.gc_pause import pause_gc
-from portal.core.i18n.compilation import compile_catalogues
+from portal.core.i18n.messages import compile_catalogues
 
 with pause_gc():  # Garbage collection slows start-up and finds nothing to free.
     compile_catalogues()  # Before any import loads and caches one.
@@ -14,14 +14,13 @@ with pause_gc():  # Garbage collection slows start-up and finds nothing to free.
     from portal.cli.base import print_error
     from portal.config import from_environment
     from portal.config.unknown import warn_about_unknown_settings
-    from portal.ops.monitoring import log_format
-    from portal.web.schema_gate import hold_requests_until_migrated
+    from portal.ops.monitoring import log_format, views
 
     for warning in warn_about_unknown_settings(os.environ):
         print_error(warning)
     settings = from_environment()
     log_format.configure_logging(settings)
     app = create_app(settings)
-    hold_requests_until_migrated(app)
+    views.hold_requests_until_migrated(app)
     db.get_database().dispose()  # A server may fork after this (gunicorn --preload).
     gc.freeze()  # Keep the loaded application out of later collections.

@@ -28,5 +28,4 @@ def get_default_data_dir() -> Path:
 
 def format_command(arguments: str) -> str:
     """Return the shell command for ``rensho ARGUMENTS``. Installing only the requirements adds no script."""
-    program = "rensho" if shutil.which("rensho") else f"{shlex.quote(sys.executable)} -m portal"
-    return f"{program} {arguments}"
+    return ("rensho " if shutil.which("rensho") else f"{shlex.quote(sys.executable)} -m portal ") + arguments

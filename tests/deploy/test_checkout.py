@@ -11,12 +11,12 @@ import pytest
 from portal import config, db
 from portal.cli import up
 from portal.core.actor import system_actor
-from portal.core.i18n.compilation import compile_catalogues
+from portal.core.i18n.messages import compile_catalogues
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.jobs.queue import enqueue_job
 from portal.members import service as members
-from portal.web.schema_gate import hold_requests_until_migrated
+from portal.ops.monitoring.views import hold_requests_until_migrated
 from tests.cli.runner import build_environment
 from tests.identity.pages import small_app
 from tests.ops.backup.conftest import stamp_head_revision

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import gettext
 import json
+import os
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import lru_cache, reduce
@@ -17,7 +19,7 @@ from types import MappingProxyType
 from typing import Any
 
 from portal.core.i18n.numbers import format_parameter
-from portal.core.paths import PACKAGE_DIR
+from portal.core.paths import IS_CHECKOUT, PACKAGE_DIR
 
 TRANSLATIONS = PACKAGE_DIR / "translations"
 SOURCE_LANGUAGE = "en"
@@ -64,6 +66,20 @@ def get_localized_text(texts: Mapping[str, Any] | None, language: str) -> Any:
         if texts.get(tag):
             return texts[tag]
     return next((text for text in texts.values() if text), "")
+
+
+def compile_catalogues(folder: Path = TRANSLATIONS) -> None:
+    """Compile each missing or outdated catalogue, unless the checkout is read-only."""
+    from babel.messages import mofile, pofile
+
+    for source in folder.glob("*/LC_MESSAGES/messages.po"):
+        target = source.with_suffix(".mo")
+        if IS_CHECKOUT and (not target.exists() or target.stat().st_mtime < source.stat().st_mtime):
+            partial = source.with_suffix(f".{os.getpid()}.mo")  # Several processes may start at once.
+            with suppress(OSError):
+                with source.open("rb") as po_file, partial.open("wb") as mo_file:
+                    mofile.write_mo(mo_file, pofile.read_po(po_file))
+                partial.replace(target)
 
 
 @lru_cache(maxsize=32)

@@ -5,20 +5,23 @@ from __future__ import annotations
 import hmac
 import logging
 from datetime import UTC, datetime
+from functools import cache
 from typing import TYPE_CHECKING
 
 from flask import Flask, Response, current_app, request
+from sqlalchemy.exc import SQLAlchemyError
 from werkzeug.exceptions import HTTPException
 
 from portal import db
 from portal.config import Settings
 from portal.core.errors import NotFound
+from portal.core.i18n.messages import msg
+from portal.core.paths import format_command
 from portal.letters.installation import Installation
 from portal.ops.monitoring import csp_reports, proxies
 from portal.ops.monitoring.health import MAIL_CHECK, ReadinessProbe
 from portal.web import access
-from portal.web.responses import CSP_REPORT_PATH
-from portal.web.schema_gate import SchemaCheck
+from portal.web.responses import CSP_REPORT_PATH, render_fallback_page
 
 if TYPE_CHECKING:
     from portal.ops.monitoring.metrics import MetricsRecorder
@@ -48,7 +51,7 @@ def _has_bearer_token(token: str) -> bool:
 def init(app: Flask, house: Installation, measures: MetricsRecorder | None) -> None:
     """Register the endpoints for load balancers, service managers, Prometheus and CSP reports."""
     readiness = ReadinessProbe(house)
-    schema = SchemaCheck()
+    schema = _SchemaCheck()
 
     def healthz() -> Response:
         """Fail only for a database that is not migrated: restarting a node does not end an outage."""
@@ -121,3 +124,35 @@ def _match_route(path: str) -> str:
     except (HTTPException, UnicodeError):  # Werkzeug cannot encode a lone surrogate in a redirect URL.
         return "none"
     return rule.rule
+
+
+class _SchemaCheck:
+    """Checks for pending migrations until there are none. After that it runs no query, so it cannot hang."""
+
+    _was_behind = True
+
+    def is_behind(self) -> bool:
+        """Return True if the database responds and has pending migrations."""
+        try:
+            self._was_behind = self._was_behind and db.is_schema_behind(db.get_database())
+        except SQLAlchemyError:
+            return False
+        return self._was_behind
+
+
+def hold_requests_until_migrated(app: Flask) -> None:
+    """Make the pages of *app* return 503 until the database is migrated, and log the remedy once."""
+    schema, log_once = _SchemaCheck(), cache(logging.getLogger(__name__).error)
+    message = msg(
+        "The database needs to be set up or upgraded. Stop this server and run “%(command)s”.",
+        command=format_command("up"),
+    )
+
+    def hold_request() -> tuple[str, int] | None:
+        if request.endpoint in {*access.PROBE_ENDPOINTS, "assets.file"} or not schema.is_behind():
+            return None
+        log_once(str(message))
+        return render_fallback_page(msg("Rensho is not ready"), message), 503
+
+    if schema.is_behind():
+        app.before_request_funcs[None].insert(0, hold_request)  # The other checks query the database.
