@@ -13,7 +13,6 @@ from portal.cli.base import (
     exit_with_message,
     get_command_actor,
     get_settings,
-    get_terminal_language,
     group,
     load_installation,
     print_error,
@@ -45,7 +44,7 @@ def backup(file: Path, keys: Path | None) -> None:
     """
     from portal import db
     from portal.ops.backup.create import create_backup
-    from portal.ops.backup.schedule import describe_backup
+    from portal.ops.backup.schedule import describe_backup, is_on_data_disk
     from portal.ops.status.records import Operation, save_record
 
     require_database()
@@ -58,7 +57,11 @@ def backup(file: Path, keys: Path | None) -> None:
     except OSError as error:
         _exit_with_os_error(file, error)
     db.run(
-        save_record, act, Operation.manual_backup, describe_backup(file, result, has_keys=bool(passphrase))
+        save_record,
+        act,
+        Operation.manual_backup,
+        describe_backup(file, result, has_keys=bool(passphrase))
+        | {"shares_disk": is_on_data_disk(file.parent, get_settings())},
     )
     print_message(
         msg(
@@ -95,10 +98,11 @@ def backup(file: Path, keys: Path | None) -> None:
 def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: bool = False) -> None:
     """Restore and verify the backup FILE.
 
-    The installation must be empty. Use --recover if the old installation was used after the backup was
-    created and its database is lost. Without --recover or --checkpoint, a terminal prompts for this.
+    Nobody may have set up this installation. If `rensho up` is running, it stops serving until you restart
+    it. Use --recover if the old installation was used after the backup was created.
     """
     from portal.cli.verify import extract_checkpoint
+    from portal.ops.backup.handover import return_files_to_owner
     from portal.ops.backup.recovery import recover_from_backup
     from portal.ops.backup.restore import InconsistentBackupError, restore_backup
 
@@ -108,7 +112,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
     recovered = None
     try:
         passphrase = _read_passphrase(keys)
-        if recover or (newest is None and _prompt_for_recovery()):
+        if recover:
             recovered = recover_from_backup(file, act, house=house, passphrase=passphrase, newest=newest)
             result = recovered.restored
         else:
@@ -122,19 +126,9 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
         exit_with_error(error)
     except OSError as error:
         _exit_with_os_error(file, error)
+    finally:
+        return_files_to_owner(house.settings)
     _report_restore(result, recovered, has_checkpoint=newest is not None)
-
-
-def _prompt_for_recovery() -> bool:
-    """Ask whether changes were lost. The newest checkpoint, which would show it, may have been lost too."""
-    if not sys.stdin.isatty():
-        return False
-    question = msg(
-        "If the portal was used after this backup, withdrawals and other changes may have been lost. Answer "
-        "“y”, even if you are not sure, to start a new log and ask companies to check their answers. You "
-        "must then never start the old installation again. Was the portal used after this backup?"
-    )
-    return click.confirm(question.render(get_terminal_language()), default=None)
 
 
 def _report_restore(result: RestoreResult, recovered: RecoveryResult | None, *, has_checkpoint: bool) -> None:

@@ -157,29 +157,45 @@ def up(workers: int, port: int | None = None, host: str | None = None) -> None:
             )
     if notice := create_setup_notice():
         lines.append(notice.render(get_terminal_language()))
+    _serve(settings, hosts, port, workers, lines)
+
+
+def _serve(settings: Settings, hosts: list[str], port: int, workers: int, lines: list[str]) -> None:
+    """Serve until interrupted, or until a restore takes over. *lines* follow the banner."""
+    from portal.ops.backup import handover
+
     stop = threading.Event()
     threads = _create_worker_threads(stop)
     _install_signal_handlers()
-    web = _start_web(settings, hosts, port, workers)
-    try:
-        _wait_until_ready(hosts[0], port, web)
-        for thread in threads:
-            thread.start()  # Only now: if the web server fails, nothing is sent, sealed or signed.
-        banner = msg("Rensho is running at %(address)s (press Ctrl-C to stop)", address=settings.base_url)
-        click.echo("\n  ".join(("", banner.render(get_terminal_language()), "", *lines)))
-        while web.is_alive():  # join() would not notice a signal that a worker thread received.
+    with handover.hold_server_lock(settings):
+        web = _start_web(settings, hosts, port, workers)
+        try:
+            _wait_until_ready(hosts[0], port, web)
+            for thread in threads:
+                thread.start()  # Only now: if the web server fails, nothing is sent, sealed or signed.
+            banner = msg("Rensho is running at %(address)s (press Ctrl-C to stop)", address=settings.base_url)
+            click.echo("\n  ".join(("", banner.render(get_terminal_language()), "", *lines)))
+            while web.is_alive():  # join() would not notice a signal that a worker thread received.
+                if handover.is_restore_waiting(settings):
+                    break
+                time.sleep(0.1)
+            else:
+                sys.exit(web.exitcode)
+        except KeyboardInterrupt:
+            with suppress(OSError):  # The terminal may have been closed.
+                click.echo()
+                print_message(msg("Stopping…"))
+            return
+        finally:
+            stop.set()
+            _stop_web(web)
+            for thread in threads:
+                if thread.ident is not None:
+                    thread.join(15)
+    with suppress(KeyboardInterrupt):
+        print_message(msg("Stopped for a restore. Restart the portal when the restore has finished."))
+        while True:  # Exiting would end the container, and the restore with it.
             time.sleep(0.1)
-        sys.exit(web.exitcode)
-    except KeyboardInterrupt:
-        with suppress(OSError):  # The terminal may have been closed.
-            click.echo()
-            print_message(msg("Stopping…"))
-    finally:
-        stop.set()
-        _stop_web(web)
-        for thread in threads:
-            if thread.ident is not None:
-                thread.join(15)
 
 
 def _warn_about_seal() -> None:

@@ -51,6 +51,7 @@ def list_alerts(installation: Installation, act: Actor) -> list[Alert]:
     stored = db.read(records.get_records, act)
     return [
         *_check_backups(installation.settings, stored, act),
+        *_check_disk(installation.settings),
         *_check_mailbox(installation.settings, stored),
         *_check_seal(db.read(apply_revocation, act, sealer=installation.sealer), act),
     ]
@@ -62,20 +63,34 @@ def _check_backups(settings: Settings, stored: Mapping[str, Record], act: Actor)
     title = msg("Backups need attention")
     if problem:
         yield Alert("backup", title, problem, msg("View system status"), "/settings/status")
-    elif problem := _describe_missing_backup(last, act):
+    elif problem := _describe_missing_backup(stored, act):
         yield Alert("backup", title, problem, msg("Download a backup"), "/settings/backup")
 
 
-def _describe_missing_backup(last: Record | None, act: Actor) -> LazyMessage | None:
-    """Report letters without a recent backup, whether or not backups are scheduled."""
-    if last is not None and act.at - last.at <= checks.MAX_MANUAL_AGE:
+def _describe_missing_backup(stored: Mapping[str, Record], act: Actor) -> LazyMessage | None:
+    """Report letters without a recent backup that could replace a lost disk."""
+    recent = {name: record for name, record in stored.items() if act.at - record.at <= checks.MAX_MANUAL_AGE}
+    if any(
+        record.details.get("has_keys") and not record.details.get("shares_disk") for record in recent.values()
+    ):
         return None
     first_letter_at = db.fetch(find_first_campaign_time)
     if first_letter_at is None or act.at - first_letter_at < checks.GRACE_PERIOD:
         return None
-    if last is None:
+    if find_last_backup(recent):
+        return msg(
+            "The latest backup could not replace a lost disk: it is on the same disk or lacks the keys."
+        )
+    if find_last_backup(stored) is None:
         return msg("Your letters have never been backed up.")
     return msg("Your letters have not been backed up for over a week.")
+
+
+def _check_disk(settings: Settings) -> Iterator[Alert]:
+    for finding in checks.check_disk_space(settings):
+        yield Alert(
+            "disk", msg("Disk space is low"), finding.message, msg("View system status"), "/settings/status"
+        )
 
 
 def _check_mailbox(settings: Settings, stored: Mapping[str, Record]) -> Iterator[Alert]:

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 
 import pytest
 
@@ -13,6 +14,7 @@ from portal.identity import service as identity
 from portal.jobs.registry import JobRegistry, Lane
 from portal.members import service as members
 from portal.ops import alerts, jobs
+from portal.ops.monitoring import checks
 from portal.ops.status.records import Operation, save_record
 from tests.identity.pages import small_app
 from tests.ops.backup.conftest import stamp_head_revision
@@ -88,11 +90,48 @@ def test_letters_without_a_recent_complete_backup_are_reported(installation, tmp
     assert "never" in report(installation, after(0))
     assert "never" in report(with_settings(installation, backup_dir=tmp_path), after(0))
     assert not report(with_settings(installation, demo=True), after(0))
-    db.run(save_record, after(0), Operation.manual_backup, {"missing": 0})
+    db.run(save_record, after(0), Operation.manual_backup, {"missing": 0, "has_keys": True})
     assert not report(installation, after(6))
     assert "over a week" in report(installation, after(8))
     db.run(save_record, after(8), Operation.manual_backup, {"missing": 2})
     assert "lacks 2" in report(installation, after(8))
+
+
+@pytest.mark.parametrize("defect", [{"has_keys": False}, {"shares_disk": True}])
+def test_only_a_backup_that_could_replace_the_disk_silences_the_reminder(installation, defect):
+    add_letter()
+    details = {"missing": 0, "has_keys": True}
+    db.run(save_record, after(1), Operation.scheduled_backup, details | defect)
+    assert "could not replace a lost disk" in report(installation, after(1))
+    db.run(save_record, after(0), Operation.manual_backup, details)
+    assert not report(installation, after(1))
+
+
+def test_manual_backup_on_the_data_disk_does_not_silence_the_reminder(app, installation, tmp_path):
+    add_letter()
+    (tmp_path / "passphrase").write_text("three words and some more")
+    app.test_cli_runner().invoke(
+        args=["portal", "backup", f"{tmp_path}/a.rensho", f"--keys={tmp_path}/passphrase"]
+    )
+    assert "could not replace a lost disk" in report(installation, after(0))
+
+
+def test_warning_about_keys_names_the_nightly_backups_after_a_download(installation, tmp_path):
+    db.run(save_record, after(0), Operation.manual_backup, {"missing": 0, "has_keys": True})
+    findings = checks.check_backups(replace(installation.settings, backup_dir=tmp_path), after(0))
+    (warning,) = [str(finding.message) for finding in findings if "keys" in str(finding.message)]
+    assert warning.startswith("Nightly backups")
+
+
+def test_low_disk_space_is_emailed_and_shown_on_system_status(app, installation, monkeypatch):
+    client = add_user(app, "aya")
+    usage = SimpleNamespace(total=10**9, free=4 * 10**8)
+    monkeypatch.setattr("shutil.disk_usage", lambda _path: usage)
+    assert not report(installation, after(0))
+    usage.total = 10**10
+    alerts.send_alerts(installation, after(0))
+    assert "400 MB left" in list_mail("alert")[0].context["message"]
+    assert "400 MB left" in client.get("/settings/status").text
 
 
 def test_notice_needs_no_worker_and_is_shown_only_to_administrators(app):

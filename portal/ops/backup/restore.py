@@ -22,13 +22,18 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.installation import Installation, open_installation
 from portal.letters.seal.signer import SealKeyError
 from portal.letters.verification import register_check
-from portal.ops.backup import dump, key_encryption, ownership
+from portal.lib.storage.store import OWNER_OBJECT_NAME
+from portal.ops.backup import dump, handover, key_encryption, ownership
 from portal.ops.backup.archive import BackupReader, InvalidBackupError, open_backup_archive
 from portal.ops.backup.file_refs import list_column_digests, list_required_digests
 from portal.ops.status.records import Operation, save_record
 
 LogChecker = Callable[[Session], Sequence[LazyMessage]]
 """A function that returns the problems of the restored log."""
+_TABLES_USED_BEFORE_SETUP = frozenset(
+    {"account_event", "challenge", "job", "log_checkpoint", "log_head", "status_record", "throttle"}
+)
+"""The tables that start-up and anonymous visitors fill. A row in any other prevents a restore."""
 
 
 @dataclass(frozen=True)
@@ -58,13 +63,14 @@ class InconsistentBackupError(PortalError):
 def restore_backup(
     path: Path, act: Actor, *, house: Installation, passphrase: str | None = None, newest: str | None = None
 ) -> RestoreResult:
-    """Restore the backup at *path* into this installation, whose database must be empty.
+    """Restore the backup at *path* into this installation, which nobody may have set up.
 
     *passphrase* decrypts the backup's keys if this installation does not have them. *newest* is a log
     checkpoint that was saved elsewhere; an older backup is rejected. Raises `PortalError` or `OSError`.
     """
     require_empty_database()
     with open_backup_archive(path) as backup:
+        clear_unused_installation(house)
         house = ensure_keys(house, backup, passphrase)
         _reject_outdated_backup(house, backup.manifest, newest, read_checkpoints_beside(path))
         key = house.log_key
@@ -76,8 +82,8 @@ def restore_backup(
 
 
 def require_empty_database() -> None:
-    """Raise `PortalError` if the database contains any data."""
-    if tables := dump.list_nonempty_tables(db.get_database()):
+    """Raise `PortalError` if the database contains more than starting the portal creates."""
+    if tables := sorted(set(dump.list_nonempty_tables(db.get_database())) - _TABLES_USED_BEFORE_SETUP):
         raise PortalError(
             msg(
                 "This installation already contains data (%(tables)s …). Restore to an empty folder "
@@ -85,6 +91,21 @@ def require_empty_database() -> None:
                 tables=", ".join(tables[:3]),
             )
         )
+
+
+def clear_unused_installation(installation: Installation) -> None:
+    """Stop a portal that nobody has set up, and undo its first start. Raises `PortalError` if it has data."""
+    if not dump.list_nonempty_tables(db.get_database()):
+        return
+    handover.stop_server(installation.settings)
+    require_empty_database()  # Someone may have finished the setup before the server stopped.
+    db.run_migrations(db.get_database(), "base", down=True)
+    key = installation.log_key
+    if (last := key.read_last_checkpoint()) is None or last.size == 0:  # The key has signed no entry.
+        key.memory.unlink(missing_ok=True)
+        for store in (installation.files, installation.passing):
+            if store.place.read(OWNER_OBJECT_NAME) == key.vkey.encode():
+                store.place.remove(OWNER_OBJECT_NAME)
 
 
 def load_backup(

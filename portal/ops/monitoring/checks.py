@@ -5,6 +5,7 @@ Quick checks only read a few rows. Full checks write a test file, make connectio
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -35,6 +36,7 @@ from portal.rehearsal.demo import check_demo_accounts
 
 MAX_WORKER_DELAY: Final = timedelta(minutes=15)
 """How long work may wait before the worker is presumed to have stopped."""
+_MIN_FREE_BYTES: Final = 500_000_000
 _FULL_HEALTH_CHECKS: Final = frozenset({"files", "log"})
 """``files`` writes a file. ``log`` needs a transaction of its own, which a GET request does not have."""
 
@@ -74,6 +76,21 @@ def run_quick_checks(installation: Installation, act: Actor, *, show_errors: boo
     yield from _check_mail_queue(installation, act)
     yield from check_worker(installation.settings, act)
     yield from check_backups(installation.settings, act)
+    yield from check_disk_space(installation.settings)
+
+
+def check_disk_space(settings: Settings) -> Iterator[Finding]:
+    """Warn while there is still room to queue an email. A small disk may be four fifths full."""
+    usage = shutil.disk_usage(settings.data_dir)
+    if usage.free < min(_MIN_FREE_BYTES, usage.total / 5):
+        yield Finding(
+            Level.warning,
+            msg(
+                "The server’s disk has %(size)s MB left. Enlarge it or free some space: nobody can sign once "
+                "it is full.",
+                size=usage.free // 1_000_000,
+            ),
+        )
 
 
 def run_full_checks(installation: Installation, act: Actor) -> Iterator[Finding]:
@@ -209,7 +226,11 @@ def check_backups(settings: Settings, act: Actor) -> Iterator[Finding]:
         )
     if last is not None:
         yield Finding(Level.passed, msg("The last backup was created at %(at)s.", at=_format_time(last.at)))
-    if _lacks_keys(settings, last):
+    if settings.backup_dir is not None and not settings.backup_passphrase:
+        yield Finding(
+            Level.warning, msg("Nightly backups do not include the keys. Set RENSHO_BACKUP_PASSPHRASE.")
+        )
+    elif settings.backup_dir is None and last is not None and not last.details["has_keys"]:
         yield Finding(
             Level.warning,
             msg(
@@ -230,12 +251,6 @@ def describe_missing_files(last: Record | None) -> LazyMessage | None:
         "The last backup lacks %(n)s missing or damaged files. Keep the older backups.",
         last.details["missing"],
     )
-
-
-def _lacks_keys(settings: Settings, last: Record | None) -> bool:
-    if settings.backup_dir is not None:
-        return not settings.backup_passphrase
-    return last is not None and not last.details["has_keys"]
 
 
 def find_schedule_problem(settings: Settings, stored: Mapping[str, Record], act: Actor) -> LazyMessage | None:

@@ -1,19 +1,23 @@
 """The ``backup`` and ``restore`` commands move an installation from one data folder to another."""
 
+import os
 from dataclasses import replace
 from types import SimpleNamespace
+from urllib.error import URLError
+from urllib.request import urlopen
 
 import pytest
 
 from portal import db
 from portal.app import create_app
 from portal.config import from_environment
+from tests.support.servers import running_portal
 
 
-def run_command(data, *arguments: str, typed: str | None = None, **env: str):
+def run_command(data, *arguments: str, **env: str):
     app = create_app(from_environment({"RENSHO_DATA": str(data), **env}))
     try:
-        return app.test_cli_runner().invoke(args=["portal", *arguments], input=typed)
+        return app.test_cli_runner().invoke(args=["portal", *arguments])
     finally:
         db.get_database().dispose()
         db.set_database(None)
@@ -56,13 +60,35 @@ def test_restore_with_recover_option_starts_a_new_log(tmp_path):
 
 
 @pytest.mark.integration
-def test_restore_at_a_terminal_asks_whether_to_recover(tmp_path, monkeypatch):
+def test_restore_at_a_terminal_does_not_prompt(tmp_path, monkeypatch):
     old, file = tmp_path / "old", str(tmp_path / "download.rensho")
     env = {"RENSHO_BACKUP_PASSPHRASE": "three words and some more"}
     run_command(old, "init")
     run_command(old, "backup", file, **env)
     terminal = SimpleNamespace(isatty=lambda: True)
     monkeypatch.setattr("portal.cli.backup.sys", SimpleNamespace(stdin=terminal))
-    restored = run_command(tmp_path / "new", "restore", file, typed="\ny\n", **env)  # There is no default.
-    assert "Started a new log" in restored.output
+    restored = run_command(tmp_path / "new", "restore", file, **env)
+    assert "Restore again with --recover" in restored.output
     assert "The last backup was created" in run_command(tmp_path / "new", "doctor").output
+
+
+@pytest.mark.integration
+def test_restore_replaces_a_running_portal_that_nobody_has_set_up(tmp_path):
+    old, new, file = tmp_path / "old", tmp_path / "new", str(tmp_path / "download.rensho")
+    env = {"RENSHO_BACKUP_PASSPHRASE": "three words and some more"}
+    run_command(old, "init", "--admin", "officer@alliance.example", "--name", "Aya")
+    run_command(old, "backup", file, **env)
+    owner = os.geteuid() or 10001
+    with running_portal(new, workers=1) as running:
+        run_command(new, "worker", "--once")
+        os.chown(new / "keys", owner, -1)
+        mistyped = run_command(new, "restore", file, RENSHO_BACKUP_PASSPHRASE="another passphrase")
+        assert "passphrase is incorrect" in mistyped.output
+        restored = run_command(new, "restore", file, "--recover", **env)
+        assert restored.exit_code == 0, restored.output
+        assert "Clean-up of unused files is disabled" not in restored.output
+        assert os.waitpid(running.pid, os.WNOHANG) == (0, 0)  # A platform would close the console.
+        with pytest.raises(URLError, match="refused"):
+            urlopen(running.url, timeout=5)
+    assert {(new / name).stat().st_uid for name in ("keys/secret", "files/owner", "rensho.db")} == {owner}
+    assert "The log is intact" in run_command(new, "doctor").output

@@ -76,6 +76,22 @@ def test_backup_without_keys_restores_only_with_the_original_keys_and_secret(
     assert restore_from(backup, open_installation(target.settings)).entries == summary.entries
 
 
+def test_data_written_just_before_the_server_stops_is_not_cleared(sqlite_database, installation, monkeypatch):
+    db.run(log.sign_checkpoint, system_now(), key=installation.log_key)
+    monkeypatch.setattr(restore.handover, "stop_server", lambda _settings: append_log_entries(1))
+    with pytest.raises(PortalError, match="already contains data"):
+        restore.clear_unused_installation(installation)
+    assert db.fetch(log.get_log_size) == 1
+
+
+def test_checkpoint_of_a_used_log_is_not_cleared(sqlite_database, installation):
+    key = installation.log_key
+    db.run(log.sign_checkpoint, system_now(), key=key)
+    key.save_checkpoint(key.sign(5, bytes(32)))
+    restore.clear_unused_installation(installation)
+    assert key.read_last_checkpoint().size == 5
+
+
 def test_restore_into_an_installation_with_data_is_rejected(backup, installation):
     with pytest.raises(PortalError, match="already contains data"):
         restore_from(backup, installation)
