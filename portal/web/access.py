@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar, cast
 from urllib.parse import quote, urlsplit
 
-from flask import Blueprint, abort, current_app, g, redirect, request, session, url_for
+from flask import Blueprint, abort, current_app, redirect, request, session, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
 from werkzeug.exceptions import BadRequest
@@ -209,9 +209,7 @@ def reject_malformed_request() -> None:
     settings = current_settings()
     if request.endpoint not in PROBE_ENDPOINTS and _get_host_name() not in settings.hosts:
         if request.method in SAFE_METHODS:
-            # The error page links there. A redirect would loop behind a proxy that rewrites Host.
-            query = quote(request.query_string, safe="%&=+/")
-            g.canonical_url = f"{settings.base_url}{quote(request.path)}?{query}".removesuffix("?")
+            _redirect_to_base_url(settings.base_url)
         raise PortalError(msg("This portal is available only at %(address)s.", address=settings.base_url))
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):
         raise NotFound
@@ -223,6 +221,13 @@ def reject_malformed_request() -> None:
         texts += [*request.form, *(text for values in request.form.listvalues() for text in values)]
     if any("\x00" in text for text in texts):
         raise BadRequest
+
+
+def _redirect_to_base_url(base_url: str) -> None:
+    """Redirect at most once, marking the URL: behind a proxy that rewrites Host, the request comes back."""
+    if "moved" not in request.args:
+        query = f"{quote(request.query_string, safe='%&=+/')}&moved=1".removeprefix("&")
+        abort(redirect(f"{base_url}{quote(request.path)}?{query}"))
 
 
 def _get_host_name() -> str:

@@ -140,8 +140,6 @@ def _build_error_response(
 def _get_error_heading(status: int, code: str) -> LazyMessage:
     if code == DatabaseUnreachableError.code or (status == 500 and db.has_committed(current_request_id())):
         return msg("Result unknown")
-    if "canonical_url" in g:
-        return msg("This page is at another address")
     return msg("Page not found") if status == 404 else msg("Request failed")
 
 
@@ -178,7 +176,6 @@ def _render_error(
         problems=problems,
         request_id=current_request_id(),
         saved_form=capture_form(),
-        canonical_url=g.get("canonical_url"),
     )
     return page, status
 

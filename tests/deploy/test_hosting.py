@@ -151,13 +151,13 @@ def test_health_check_fails_only_on_an_unmigrated_database(sqlite_database, tmp_
     db.get_database().dispose()
 
 
-def test_former_host_links_to_the_same_path_at_the_base_url(sqlite_database, tmp_path: Path):
+def test_former_host_redirects_once_to_the_same_path_at_the_base_url(sqlite_database, tmp_path: Path):
     client = small_app(tmp_path, base_url="https://new.example").test_client()
     for path in ("/verify/FCA-1", "/verify?reference=a%26b", "/%40other.example", "/%5Cother.example/%3F"):
         response = client.get(path, base_url="https://old.example")
-        assert f'href="https://new.example{path}"' in response.text
-        assert response.location is None
-    assert 'href="https://new.example' not in client.post("/verify", base_url="https://old.example").text
+        assert response.location == f"https://new.example{path}{'&' if '?' in path else '?'}moved=1"
+        assert client.get(response.location.replace("new.", "old.")).status_code == 400
+    assert client.post("/verify", base_url="https://old.example").status_code == 400
 
 
 @pytest.mark.parametrize(("trusted", "warnings"), [(0, 1), (1, 1), (2, 0), (3, 1)])

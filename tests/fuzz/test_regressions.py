@@ -133,7 +133,7 @@ def test_json_body_sent_to_a_form_is_rejected(portal_app, text):
 
 
 def test_overlong_host_header_is_rejected(portal_app):
-    environ = EnvironBuilder("/").get_environ() | {"HTTP_HOST": "a" * 300}
+    environ = EnvironBuilder("/?moved=1").get_environ() | {"HTTP_HOST": "a" * 300}
     assert run_wsgi_app(portal_app, environ)[1].startswith("400")
 
 

@@ -73,7 +73,7 @@ def test_busy_database_returns_503_page_with_retry_after(minimal_app, monkeypatc
     ],
 )
 def test_local_portal_accepts_only_loopback_host_headers(minimal_app, host, status):
-    response = minimal_app.test_client().get("/inbox", headers={"Host": host})
+    response = minimal_app.test_client().get("/inbox?moved=1", headers={"Host": host})
     assert response.status_code == status
     PageValidator(response.text)
     assert ("available only at http://localhost:8000" in response.text) == (status == 400)
@@ -83,7 +83,7 @@ def test_public_portal_accepts_only_its_host_except_for_health_check(database, t
     stamp_head_revision(database)
     client = plain_app(tmp_path, base_url="https://portal.alliance.example").test_client()
     assert client.get("/sign-in", headers={"Host": "portal.alliance.example"}).status_code == 200
-    assert client.get("/sign-in", headers={"Host": "localhost"}).status_code == 400
+    assert client.get("/sign-in", headers={"Host": "localhost"}).status_code == 302
     assert (
         client.get("/healthz", headers={"Host": "10.0.0.7"}).status_code == 200
     )  # the platform's health check
