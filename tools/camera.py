@@ -3,6 +3,7 @@
 import io
 import sys
 from collections.abc import Callable
+from pathlib import Path
 
 from PIL import Image
 
@@ -36,10 +37,23 @@ def take_screenshot(person: Person, name: str, size: tuple[int, int] = DESKTOP) 
 
 
 def save_screenshot(name: str, data: bytes, colours: int = COLOURS) -> None:
-    """Save an image as NAME.png with a reduced palette."""
+    """Save an image as NAME.png with a reduced palette, unless that file already has the same pixels."""
+    path = FOLDER / f"{name}.png"
     with Image.open(io.BytesIO(data)) as image:
-        reduce_palette(image, colours).save(FOLDER / f"{name}.png", optimize=True)
-    sys.stdout.write(f"{name}.png\n")
+        reduced = reduce_palette(image, colours)
+    if not _has_pixels(path, reduced):
+        reduced.save(path, optimize=True)
+        sys.stdout.write(f"{path.name}\n")
+
+
+def _has_pixels(path: Path, image: Image.Image) -> bool:
+    try:
+        with Image.open(path) as saved:
+            return (
+                saved.size == image.size and saved.convert("RGB").tobytes() == image.convert("RGB").tobytes()
+            )
+    except OSError:  # A missing or damaged file is replaced.
+        return False
 
 
 def reduce_palette(image: Image.Image, number: int) -> Image.Image:

@@ -100,6 +100,13 @@ def read_pdf_identifier(pdf: bytes) -> str:
     return match[1].decode() if match else ""
 
 
+def write_pdf_if_changed(path: Path, pdf: bytes) -> None:
+    """Write and report *pdf*, unless *path* has the same content digest. The bytes alone vary with zlib."""
+    if not path.exists() or read_pdf_identifier(path.read_bytes()) != read_pdf_identifier(pdf):
+        path.write_bytes(pdf)
+        sys.stdout.write(f"{path.name}, {len(pdf) // 1024} KB\n")
+
+
 def get_guide_file_name(guide: str, language: str) -> str:
     """Return a guide's file name, such as ``member.ja.pdf``."""
     return f"{guide}.{language}.pdf"
@@ -115,9 +122,7 @@ def main() -> int:
             except (ScreenshotError, markdown.MarkdownError, ValueError) as error:
                 sys.stderr.write(f"{guide}.{language}: {error}\n")
                 return 1
-            path = GUIDES_DIR / get_guide_file_name(guide, language)
-            path.write_bytes(data)
-            sys.stdout.write(f"{path.relative_to(ROOT)}, {len(data) // 1024} KB\n")
+            write_pdf_if_changed(GUIDES_DIR / get_guide_file_name(guide, language), data)
     return 0
 
 

@@ -22,6 +22,7 @@ from portal.drafting.imports.reader import import_text
 from portal.drafting.text.document import Document
 from portal.drafting.text.plain_text import parse_source
 from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
+from portal.help.guide_builder import write_pdf_if_changed
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record import images
 from portal.members.names import OrderRule
@@ -156,9 +157,7 @@ def main() -> int:
                     f"{EXAMPLE_BRIEFS.get(name, name)}, {problem.location}: {problem.sentence}\n"
                 )
             return 1
-        path = FOLDER / f"{name}.pdf"
-        path.write_bytes(data)
-        sys.stdout.write(f"{path.relative_to(ROOT)}, {len(data) // 1024} KB\n")
+        write_pdf_if_changed(FOLDER / f"{name}.pdf", data)
     return 0
 
 

@@ -9,6 +9,7 @@ from portal.help import guide_builder, markdown
 from portal.help.guide_pdf import WIDTH, GuideImage
 from portal.lib.pdf.images import read_png
 from tests.lib.pdf.test_images import png
+from tests.support.generated_pdfs import assert_current_at_release
 
 GUIDE_VERSIONS = [(guide, language) for guide in guide_builder.GUIDES for language in ("en", "ja")]
 
@@ -24,13 +25,24 @@ def strip_whitespace(text: str) -> str:
 
 
 @pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
-def test_committed_guide_pdfs_match_current_texts_and_screenshots(guide, language):
-    committed = (guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language)).read_bytes()
+def test_guide_builds_with_alternative_texts_and_is_current_at_release(guide, language):
     built = guide_builder.build_guide(guide, language)
-    assert guide_builder.read_pdf_identifier(built)
-    assert guide_builder.read_pdf_identifier(built) == guide_builder.read_pdf_identifier(committed), (
-        f"static/guides/{guide_builder.get_guide_file_name(guide, language)} is outdated; run make guides"
-    )
+    text = markdown.load_help_text(f"guide-{guide}", language)
+    pictures = [block for section in text.sections for block in section.blocks if block.kind == "picture"]
+    assert built.count(b"/S/Figure") == built.count(b"/Alt<FEFF") == len(pictures) > 3
+    assert all(block.alternative and block.text for block in pictures)
+    committed = guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language)
+    assert_current_at_release(committed, built)
+
+
+def test_pdf_is_rewritten_only_if_its_content_digest_changed(tmp_path):
+    path = tmp_path / "guide.pdf"
+    first, second = (b"/ID [<%032x>]" % number for number in (1, 2))
+    guide_builder.write_pdf_if_changed(path, first)
+    guide_builder.write_pdf_if_changed(path, b"compressed differently " + first)
+    assert path.read_bytes() == first
+    guide_builder.write_pdf_if_changed(path, second)
+    assert path.read_bytes() == second
 
 
 def test_guide_pdf_identifier_changes_with_text_or_screenshot(monkeypatch):
@@ -66,13 +78,11 @@ def test_guide_pdf_build_is_reproducible():
 
 @pytest.mark.integration
 @pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
-def test_guide_text_can_be_extracted_from_pdf(guide, language):
-    laid_out = strip_whitespace(
-        extract_text(guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language), "-layout")
-    )
-    raw = strip_whitespace(
-        extract_text(guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language), "-raw")
-    )
+def test_guide_text_can_be_extracted_from_pdf(guide, language, tmp_path):
+    path = tmp_path / "guide.pdf"
+    path.write_bytes(guide_builder.build_guide(guide, language))
+    laid_out = strip_whitespace(extract_text(path, "-layout"))
+    raw = strip_whitespace(extract_text(path, "-raw"))
     text = markdown.load_help_text(f"guide-{guide}", language)
     missing = []
     for section in text.sections:
@@ -102,15 +112,6 @@ def test_guide_is_a_valid_tagged_a4_pdf_within_size_limits(guide, language):
     assert "A4" in metadata["Page size"]
     qpdf_run = subprocess.run(["qpdf", "--check", path], capture_output=True, text=True, check=False)
     assert qpdf_run.returncode == 0, qpdf_run.stdout + qpdf_run.stderr
-
-
-@pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
-def test_every_guide_screenshot_has_alternative_text(guide, language):
-    data = (guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language)).read_bytes()
-    text = markdown.load_help_text(f"guide-{guide}", language)
-    pictures = [block for section in text.sections for block in section.blocks if block.kind == "picture"]
-    assert data.count(b"/S/Figure") == data.count(b"/Alt<FEFF") == len(pictures) > 3
-    assert all(block.alternative and block.text for block in pictures)
 
 
 def test_missing_or_invalid_guide_screenshot_raises_descriptive_error(tmp_path):

@@ -11,6 +11,7 @@ from portal.letters.pdf.labels import REHEARSAL_STAMP
 from portal.rehearsal import example_letters
 from portal.rehearsal.inputs import load_example_association
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.generated_pdfs import assert_current_at_release
 
 NAMES = load_example_association()["association"]["names"]
 LAW = {
@@ -68,13 +69,9 @@ def test_example_letter_uses_only_clauses_with_verified_citations(law):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("law", example_letters.NAMES)
-def test_committed_example_pdf_matches_the_current_brief_and_clauses(law):
-    committed = (example_letters.FOLDER / f"{law}.pdf").read_bytes()
+def test_example_pdf_builds_and_is_current_at_release(law):
     rendered = example_letters.render_example_letter(law)
-    assert read_pdf_identifier(rendered)
-    assert read_pdf_identifier(rendered) == read_pdf_identifier(committed), (
-        f"docs/examples/{law}.pdf is outdated; run make examples"
-    )
+    assert_current_at_release(example_letters.FOLDER / f"{law}.pdf", rendered)
 
 
 @pytest.mark.integration
