@@ -153,17 +153,24 @@ def _table(rows: Iterable[Iterable[str]]) -> list[str]:
     return [f"| {' | '.join(row)} |" for row in rows]
 
 
+def _format_paths(routes: Iterable[Route]) -> str:
+    """List each path once, with its methods. *routes* must be sorted by path."""
+    return " <br>".join(
+        f"{', '.join(route.method for route in group)} `{path}`"
+        for path, group in groupby(routes, key=lambda route: route.address)
+    )
+
+
 def _format_area(routes: Iterable[Route]) -> list[str]:
-    lines = _table([["Action", "Method", "Path", "Permission", "Roles", "Step-up"], ["---"] * 6])
-    for route in routes:
-        permission = Permission(route.access)
+    lines = _table([["Action", "Permission", "Roles", "Step-up", "Routes"], ["---"] * 5])
+    by_permission = sorted(routes, key=lambda route: route.access)
+    for permission, group in groupby(by_permission, key=lambda route: Permission(route.access)):
         cells = [
             PERMISSION_LABELS[permission].render(_LANGUAGE),
-            route.method,
-            f"`{route.address}`",
             f"`{permission.value}`",
             _describe_roles(POLICY[permission].roles),
             _describe_step_up(permission),
+            _format_paths(group),
         ]
         lines += _table([cells])
     return lines
@@ -188,10 +195,14 @@ on that content.
 | --- | --- | --- |
 | A member's own details, users, works lists, answers, reservations and inquiries | All | All |
 | Another member's works, users, comments and reservations | Nothing | All |
-| Who has signed, before the letter is issued | Nothing, unless the vote shares counts or names | All |
+| Who has signed, before the letter is issued | Nothing, unless the round shares counts or names | All |
 | Shared works | That another member lists the work | Which members list it |
-| An issued letter | The editions they appear in, or the public edition | Both editions and the full record |
-| A delivery | Channel, dates and proof | Also the staff note |
+| An issued letter | The public edition: signatories at once, those that declined once it is published, \
+and others once it is delivered or published. \
+Named signatories also get the recipient edition if the association's settings allow it | \
+Both editions and the full record |
+| A delivery | By default, its channel and dates. The proof only if **Visible to members** is \
+“Everything, including files” | All, including the staff note |
 | A log entry | The public commitment | Its content |
 
 Use cases accept only the fields they name. Derived values, such as a letter's state and signatories, \
