@@ -11,6 +11,7 @@ from playwright.sync_api import Locator, Page, expect
 
 from portal.core.i18n.messages import msg
 from tests.browser import pages
+from tests.journeys.people import find_closed_menus
 
 MAIL_TIMEOUT = 30.0
 MAX_TAB_STOPS = 150
@@ -72,6 +73,8 @@ class CountingUser:
 
     def find_control(self, label: str) -> Locator:
         main, name = self.page.locator("main"), self.translate(label)
+        for menu in find_closed_menus(self.page, name):
+            self.activate(menu)
         return (
             main.get_by_role("button", name=name, exact=True)
             .or_(main.get_by_role("link", name=name, exact=True))

@@ -40,6 +40,8 @@ class Person:
         """
         until = time.monotonic() + TIMEOUT
         while time.monotonic() < until:  # The page may still be loading.
+            for menu in find_closed_menus(self.page, self.translate(label)):
+                menu.click()
             prompt = self.page.locator("details.ask:not([open]) > summary").filter(
                 has_text=re.compile(rf"^\s*{re.escape(self.translate(label))}\s*$")
             )
@@ -189,6 +191,13 @@ class Person:
         path = folder / download.value.suggested_filename
         download.value.save_as(path)
         return path
+
+
+def find_closed_menus(page: Page, label: str) -> list[Locator]:
+    """Return the toggle of the first closed menu that holds *label*, unless the label is already visible."""
+    control = page.locator("a, button, summary").filter(has_text=re.compile(rf"^\s*{re.escape(label)}\s*$"))
+    menus = page.locator("details.action-menu:not([open])").filter(has=control).locator("> summary").all()
+    return [] if not menus or any(match.is_visible() for match in control.all()) else menus[:1]
 
 
 def place_cursor(target: Locator, *, at_end: bool | None = True) -> None:
