@@ -208,8 +208,8 @@ def _get_signing_step(status: CampaignStatus, round_: signoffs.RoundView) -> Tod
         )
     return TodoItem(
         msg("The letter has been countersigned and is ready to be issued."),
-        "letters.reserve",
-        {"letter_id": round_.letter_id},
+        "signoffs.show",
+        values,
         msg("Issue letter"),
         Permission.letter_issue,
     )

@@ -334,6 +334,10 @@ def test_manual_delivery_offers_the_public_edition_only_if_the_editions_differ(o
         assert issue.editions_differ is differ
         for phrase in ("Download public edition", "will publish what you file", "PDF, confidential"):
             assert (phrase in page) is differ
+        for path in (f"/rounds/{issue.round_id}", f"/issues/{issue.id}"):
+            assert ("Send it only to the recipient" in office.client.get(path).text) is differ
+    member = client_of(office.app, office.issued.member(3))
+    assert "named only to the recipient" in member.get(f"/issues/{all_public.id}").text
     assert replace(all_public, editions=all_public.editions[:1]).editions_differ
 
 

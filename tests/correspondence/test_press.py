@@ -21,9 +21,13 @@ from portal.privacy import data_export, erasure
 from tests.application.small_app import client_of
 
 
+def get_form_path(issue, suffix):
+    return f"/issues/{issue.id}{suffix}" if suffix else f"/rounds/{issue.round_id}"
+
+
 def submit(app, issued, suffix, **changes):
-    """Submit the form with the statement on the issue's page *suffix*."""
-    client, path = client_of(app, issued.scenario.staff), f"/issues/{issued.letter.id}{suffix}"
+    """Submit the form with the statement on the issue's page *suffix*, or else on Status."""
+    client, path = client_of(app, issued.scenario.staff), get_form_path(issued.letter, suffix)
     (form,) = html.fromstring(client.get(path).text).xpath("//form[.//*[@name='with_press']]")
     return form, client.post(form.action or path, data=dict(form.form_values()) | changes)
 
@@ -74,7 +78,7 @@ def test_publishing_by_program_releases_only_facts(app_and_letter):
 )
 def test_old_tab_changes_nothing_until_the_user_is_warned(app_and_letter, suffix, fields):
     app, issued = app_and_letter
-    client, path = client_of(app, issued.scenario.staff), f"/issues/{issued.letter.id}{suffix}"
+    client, path = client_of(app, issued.scenario.staff), get_form_path(issued.letter, suffix)
 
     def post(page, changes):
         (form,) = html.fromstring(page.text).xpath("//form[.//*[@name='with_press']]")

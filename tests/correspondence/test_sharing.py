@@ -238,7 +238,7 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     assert "Keep and continue" in refused.text
 
     status = staff.get(f"/rounds/{issued.round.id}").text
-    assert status.index("Download public edition") < status.index("Download recipient edition")
+    assert status.index("Download letter") < status.index("Download recipient edition")
     assert "Send it only to the recipient" in status
 
 

@@ -89,7 +89,6 @@ def now() -> str:
 def staff_issue_separately(coalition: Coalition) -> None:
     """Issue a letter that was only countersigned, as in earlier releases."""
     coalition.staff.opens(coalition.vote)
-    coalition.staff.clicks("Issue letter")
     coalition.staff.enters_password()
     coalition.staff.clicks("Issue letter")
     coalition.staff.opens(coalition.vote)
@@ -102,6 +101,7 @@ def publish_letter(coalition: Coalition, *, is_automatic: bool = False) -> tuple
     staff.clicks("All files")
     staff.waits_for("Schedule of works (CSV)")
     if not is_automatic:
+        staff.clicks("View status")
         staff.clicks("Publish letter")
         staff.clicks("All files")
     pdf = staff.downloads("Letter (PDF", "Public edition", coalition.folder)

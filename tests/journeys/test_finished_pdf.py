@@ -34,7 +34,7 @@ def add_signers(secretary, *emails):
 
 def verify(journey, secretary, approved):
     """Return the text of the public edition, which must be genuine and start with the *approved* bytes."""
-    file = secretary.download("Download public edition (PDF)", journey.folder / "letter.pdf")
+    file = secretary.download("Download letter (PDF)", journey.folder / "letter.pdf")
     see_picture(secretary)
     assert file.read_bytes().startswith(approved)
     reader = journey.add_user("", checked=False)

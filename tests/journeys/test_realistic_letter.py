@@ -373,6 +373,7 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, 
     assert attachment == secretary.page.request.get(f"{secretary.page.url}/addressee/letter.pdf").body()
     check_edition(journey, secretary, "addressee", companies, [harbour, northgate, aoba, phare])
     check_edition(journey, secretary, "public", companies, [harbour, aoba, phare])
+    secretary.press("View status")
     expand(secretary, "Publish letter")
     secretary.press("Publish letter")
 

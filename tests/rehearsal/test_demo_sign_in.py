@@ -351,7 +351,7 @@ def test_demo_shows_invitations_approval_and_a_letter_issued_within_five_pages(a
     visitor.press_button("Countersign and issue")
     worker.drain()
     visitor.open_page(visitor.response.request.path)  # The fifth page. A browser refreshes it automatically.
-    assert visitor.download_file(find_link(visitor, "Download public edition")).startswith(b"%PDF")
+    assert visitor.download_file(find_link(visitor, "Download letter")).startswith(b"%PDF")
 
 
 def test_sign_in_page_offers_single_sign_on_only_if_a_provider_is_enabled(app):

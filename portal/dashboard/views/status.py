@@ -22,6 +22,7 @@ from portal.dashboard.progress import CampaignStatus
 from portal.dashboard.status_page import StatusPage, get_round_status_page, get_status_page
 from portal.dashboard.views.base import bp
 from portal.dashboard.views.sign_on import load_sign_on_section
+from portal.letters.views.letters import IssueForm
 from portal.signoffs import service as signoffs
 from portal.signoffs.views.base import bp as signoffs_bp
 from portal.signoffs.views.base import get_section_headings, get_template_context
@@ -87,7 +88,6 @@ def _render(
     act: Actor, page: StatusPage, problems: tuple[FieldError, ...] = (), action: OfficerAction | None = None
 ) -> str:
     round_ = page.status.round if page.signing else None
-    has_reservations = page.signing is not None and bool(page.signing.reservations)
     shows_sign_on = not page.is_outdated and not is_polling_request()
     return render_template(
         "desk/status.html",
@@ -96,7 +96,15 @@ def _render(
         table=_load_company_table(act, replace(page.status, round=round_)),
         sign_on=load_sign_on_section(act, round_) if round_ and shows_sign_on else None,
         action=action or (build_officer_action(act, round_) if round_ else None),
-        headings=get_section_headings(act, round_.revision_id) if round_ and has_reservations else {},
+        issue_form=IssueForm(formdata=None).bind_to(round_.letter_id)
+        if round_
+        and round_.countersigning
+        and round_.countersigning.state == "complete"
+        and not page.status.issue
+        else None,
+        headings=get_section_headings(act, round_.revision_id)
+        if round_ and page.signing and page.signing.reservations
+        else {},
         has_additions=any(view.frozen_at for view in db.fetch(list_late_rounds, page.status)),
         problems=problems,
         is_polled=is_polling_request(),

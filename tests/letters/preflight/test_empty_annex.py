@@ -19,7 +19,7 @@ def test_empty_annex_must_be_acknowledged(portal, by_officer):
     if not by_officer:
         scenario.countersign()
         act = scenario.staff
-        page = path = f"/letters/{scenario.letter_id}/issue"
+        path = f"/letters/{scenario.letter_id}/issue"
     html = portal.get(act, page)
     assert 'name="accept_empty_annex"' in html
     assert 'name="asks_annex"' in html

@@ -36,7 +36,7 @@ def test_a_letter_published_without_names_names_nobody_in_public(portal):
     named = {edition.edition: edition.projection["signatories"]["named"] for edition in issue.editions}
     assert named["public"] == []
     assert [entry["agreed"] for entry in named["addressee"]] == ["public", "public"]
-    assert "No members will be named." in portal.get(staff, f"/issues/{issue.id}")
+    assert "No members will be named." in portal.get(staff, f"/rounds/{issue.round_id}")
     db.run(letters.publish_issue, staff, issue_id=issue.id)
     for path in (f"/letters/{issue.reference}", f"/verify/{issue.reference}"):
         assert "Company 0" not in portal.app.test_client().get(path).text
@@ -66,7 +66,7 @@ def test_publishing_a_letter_not_drafted_for_publication_needs_confirmation(port
     choose(portal, "nothing")
     staff, issue = portal.scenario.staff, portal.issue()
     page, until = f"/issues/{issue.id}", staff.at + timedelta(days=1)
-    for path in (page, f"{page}/publication"):
+    for path in (f"/rounds/{issue.round_id}", f"{page}/publication"):
         assert 'name="confirm"' in portal.get(staff, path)
     with pytest.raises(Conflict, match="not drafted for publication"):
         db.run(embargo.set_embargo, staff, issue_id=issue.id, until=until)

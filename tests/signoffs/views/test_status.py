@@ -54,6 +54,6 @@ def test_officer_countersigns_and_issues_from_status_page(site):
     officer = scenario.officers[0]
     assert "Countersign and issue" in site.get(officer, status)
     issue_url = site.post(officer, f"{status}/issue", page=status).location
-    download = re.search(r'href="([^"]+)">Download public edition', site.get(officer, issue_url))[1]
+    download = re.search(r'href="([^"]+)">Download letter', site.get(officer, issue_url))[1]
     assert site.client(officer).get(download).data.startswith(b"%PDF-")
     assert issue_url in site.get(staff, status)

@@ -152,7 +152,7 @@ class Journey:
 
     def _read_letter(self, user):
         return extract_pdf_text(
-            user.download("Download public edition (PDF)", self.folder / "letter.pdf").read_bytes()
+            user.download("Download letter (PDF)", self.folder / "letter.pdf").read_bytes()
         )
 
 
