@@ -1,4 +1,4 @@
-"""Check a full record for names and titles that an edition must omit (docs/guide/issuing.md). No I/O."""
+"""Check a full record for names and titles that an edition must omit (docs/reference/rules.md). No I/O."""
 
 from __future__ import annotations
 

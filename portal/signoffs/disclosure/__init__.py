@@ -1,1 +1,1 @@
-"""Find names and titles that their owners have withheld (docs/guide/issuing.md)."""
+"""Find names and titles that their owners have withheld (docs/reference/rules.md)."""
