@@ -14,7 +14,9 @@ import pytest
 import time_machine
 from flask import template_rendered
 
+from portal.core.i18n.messages import msg
 from portal.letters.seal.signer import make_self_made_ca
+from tests.application.test_primary_action import list_primary_actions
 from tests.journeys.model_case import STAFF, START, Company, ModelCase, Visitor
 from tests.support.audit.contents import extract_text, normalize_text
 from tests.support.audit.inventory import list_rows
@@ -120,10 +122,13 @@ def test_model_case_runs_in_japanese_without_member_accounts(case: ModelCase) ->
     require_program("pdftotext")
     first = _issue_letter(case)
     _deliver_and_record_reply(case)
+    assert _list_next_actions(case) == [msg("Next steps").render("ja")]
     _enquire(case)
     _miss_deadline(case)
     second = _follow_up(case)
+    assert _list_next_actions(case) == [msg("Record response").render("ja")]
     _collect_mandates(case)
+    assert _list_next_actions(case) == [msg("Next steps").render("ja")]
 
     _check_letters(case, first, second)
     _check_drafts(case)
@@ -213,6 +218,10 @@ def _collect_mandates(case: ModelCase) -> None:
     case.open_next_steps().follow("/negotiation").submit(
         decision="cleared", outside_counsel="三日月法律事務所", reason="対価は各社が個別に定める。"
     )
+
+
+def _list_next_actions(case: ModelCase) -> list[str]:
+    return list_primary_actions(case.staff.client.get(case.open_correspondence().path).text)
 
 
 def _list_warnings(case: ModelCase) -> list[str]:
