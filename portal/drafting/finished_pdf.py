@@ -28,7 +28,7 @@ _APPENDED_BYTES = 300_000
 """An allowance for the appended pages and the seal."""
 
 
-class UnconfirmedPagesError(ValidationError):
+class _UnconfirmedPagesError(ValidationError):
     """Cleaning changed how some pages look, or they hide text, and the user has not accepted that."""
 
     def __init__(self, cleaned: CleanedPdf) -> None:
@@ -77,10 +77,10 @@ def list_pdf_notices(cleaned: CleanedPdf) -> list[LazyMessage]:
 def store_pdf(
     session: Session, act: Actor, *, cleaned: CleanedPdf, files: FileStore, confirm_changes: bool = False
 ) -> None:
-    """Store a cleaned file and allow letters to use it. Idempotent. Raises `UnconfirmedPagesError`."""
+    """Store a cleaned file and allow letters to use it. Idempotent. Raises `ValidationError`."""
     require_permission(act, Permission.text_edit)
     if (cleaned.changed_pages or cleaned.hidden_text) and not confirm_changes:
-        raise UnconfirmedPagesError(cleaned)
+        raise _UnconfirmedPagesError(cleaned)
     file, texts = files.put(cleaned.data), [list(page) for page in cleaned.texts]
     db.insert_if_absent(
         session, UploadedPdf, "file", file=file, size=len(cleaned.data), texts=texts, paper=cleaned.paper

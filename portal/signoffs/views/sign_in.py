@@ -59,13 +59,13 @@ def _enter_code(form: SignInCodeForm) -> ResponseReturnValue:
         browser_token=cookie.get(_BROWSER_TOKEN_KEY, ""),
         code=form.email_code.data or "",
     )
-    start_mailbox_session(grant)
+    _start_mailbox_session(grant)
     if saved := form.saved:
         return render_saved_form(saved)
     return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
 
 
-def start_mailbox_session(grant: identity.SessionGrant) -> None:
+def _start_mailbox_session(grant: identity.SessionGrant) -> None:
     """Sign this browser in to a session from `mailbox.open_session`, keeping any unsent answers."""
     unsent = cookie.get(UNSENT_ANSWERS_KEY, {})
     start_browser_session(grant)
