@@ -4,6 +4,7 @@ import re
 import sqlite3
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -46,11 +47,13 @@ def sign_in_member(browser: Browser, portal: RunningPortal, **options) -> Person
     return person
 
 
-def start_upload(person: Person, works: Path) -> str:
+def start_upload(person: Person, portal: RunningPortal, works: Path) -> str:
     """Start the upload and return the URL of its progress page."""
-    person.opens("/")
-    href = person.page.locator("main a[href^='/campaigns/']").first.get_attribute("href") or ""
-    person.opens(f"/campaigns/{href.split('/')[2]}/works")
+    with closing(sqlite3.connect(portal.data / "rensho.db", timeout=20)) as database:
+        (campaign_id,) = database.execute(
+            "SELECT campaign_id FROM works_list EXCEPT SELECT campaign_id FROM letter_issue"
+        ).fetchone()
+    person.opens(f"/campaigns/{campaign_id}/works")
     person.page.locator("main input[type=file]").set_input_files(works)
     person.page.locator("main form[enctype] button[type=submit]").first.click()
     person.page.wait_for_url("**/work/*")
@@ -76,7 +79,7 @@ def test_upload_progress_updates_without_reload_and_links_to_preview(
 ):
     person = sign_in_member(browser, portal)
     person.page.clock.install()
-    start_upload(person, works)
+    start_upload(person, portal, works)
     loads: list[str] = []
     person.page.on("framenavigated", lambda frame: loads.append(frame.url))
     percentages = watch_progress(person)
@@ -96,7 +99,7 @@ def test_background_task_continues_after_page_closes_and_notifies_once(
     browser: Browser, portal: RunningPortal, works: Path
 ):
     person = sign_in_member(browser, portal)
-    task_url = start_upload(person, works)
+    task_url = start_upload(person, portal, works)
     person.page.close()
     person.page = person.page.context.new_page()
     person.opens("/account")
@@ -130,7 +133,7 @@ def test_task_progress_can_be_refreshed_without_javascript(
         context.new_page(), portal.url, email="shota@ginga-doga.example", password=scenario.PASSWORD
     )
     person.signs_in()
-    start_upload(person, works)
+    start_upload(person, portal, works)
     percentages, until = set(), time.monotonic() + SECONDS
     while person.page.locator("[data-progress]").count():
         assert time.monotonic() < until, person.reads()
