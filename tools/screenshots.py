@@ -1,6 +1,6 @@
 """``make pictures``: take the screenshots in docs/pictures from a temporary demo installation.
 
-Nine pages and a letter's first page are captured in English and Japanese, plus one phone view.
+Pictures for the printable guides are taken in English and Japanese, and the others in English only.
 Run ``make guides`` afterwards, because the printable guides embed them.
 """
 
@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from playwright.sync_api import Browser
+from playwright.sync_api import Browser, expect
 
 from portal.config import ROOT
 from portal.rehearsal import demo, scenario
@@ -16,6 +16,7 @@ from portal.rehearsal.inputs import EXAMPLE
 from tests.journeys.people import Person, open_user_browser
 from tests.support.servers import RunningPortal, launch_browser, running_portal
 from tools.camera import (
+    DESKTOP,
     FOLDER,
     LOCALIZED_FORMS_FLAG,
     PHONE,
@@ -25,6 +26,7 @@ from tools.camera import (
     take_screenshot,
 )
 
+SMALL = (1024, 640)
 OTHER_SIGNERS = ("aoi@midorinomori.example", "seun@northlight.example", "izumi@tegaki-guild.example")
 """Demo users who have yet to sign, besides the one whose home page is captured."""
 WORKS_CONTRIBUTOR = "taku@hoshizora.example"
@@ -32,6 +34,9 @@ WORKS = """作品名,英題,種別,発表年,持分
 星空ニュース劇場,Starlit News Theatre,テレビ,2003,
 宙の天気図,Weather Map of the Sky,テレビ,平成24年,
 真夜中の周波数,Midnight Frequency,テレビ,2011,150%
+"""
+MEMBERS = """Company,Contact,Job title,Email
+Otter Films,Ida Voss,Head of Rights,ida@otter.example
 """
 SIGNERS = """Acme Films Ltd, Jane Smith, jane@acme.example
 Bell & Sons Publishing, Bo Bell, bo@bell.example
@@ -50,9 +55,9 @@ def main() -> None:
         folder = Path(temporary)
         capture_works_preview(sign_in_demo_user(browser, portal, WORKS_CONTRIBUTOR), folder)
         staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
-        capture_both_languages(staff, "staff-home")
+        _capture_bilingual(staff, "staff-home", "New letter")
         staff.clicks("Fable Video 2: use of members’ works")
-        capture_both_languages(staff, "status")
+        _capture_bilingual(staff, "status", "Remind")
         capture_signing(open_user_browser(browser, portal.url))
         capture_member_home(sign_in_demo_user(browser, portal, demo.FEATURED_EMAILS[1]))
         for email in OTHER_SIGNERS:
@@ -65,7 +70,46 @@ def main() -> None:
         capture_first_page(letter, "ja")
         capture_first_page(ROOT / "docs/examples/general.pdf", "en")
         capture_verification(open_user_browser(browser, portal.url), letter)
+        _capture_delivery(staff)
+        staff.clicks("Works")
+        _capture_small(staff, "works", "Check against a list")
         capture_review(staff)
+        _capture_members(staff, folder)
+
+
+def _frame_button(person: Person, label: str, size: tuple[int, int], *, scroll: bool) -> None:
+    """Resize the window, and raise AssertionError unless all of the button or link is inside it.
+
+    With *scroll*, the page first moves just far enough to show a button that ends a long form.
+    """
+    page, name = person.page, person.translate(label)
+    page.set_viewport_size({"width": size[0], "height": size[1]})
+    page.wait_for_load_state("networkidle")
+    content = page.locator("main")
+    button = content.get_by_role("button", name=name).or_(content.get_by_role("link", name=name)).first
+    if scroll:
+        button.evaluate("""(element) => {
+          element.style.scrollMarginBottom = "32px";
+          element.scrollIntoView({block: "nearest"});
+        }""")
+    expect(button, f"“{name}” is outside the picture of {page.url}").to_be_in_viewport(ratio=1)
+
+
+def _capture_bilingual(person: Person, name: str, button: str, *, scroll: bool = False) -> None:
+    """Capture the open page in both languages, with *button* in the picture."""
+    url = person.page.url
+
+    def open_page() -> None:
+        person.opens(url)
+        _frame_button(person, button, DESKTOP, scroll=scroll)
+
+    capture_both_languages(person, name, open_page)
+
+
+def _capture_small(person: Person, name: str, button: str, *, scroll: bool = False) -> None:
+    """Capture the open page in English in a small window, with *button* in the picture."""
+    _frame_button(person, button, SMALL, scroll=scroll)
+    take_screenshot(person, f"{name}.en", SMALL)
 
 
 def sign_in_demo_user(browser: Browser, portal: RunningPortal, email: str) -> Person:
@@ -82,10 +126,11 @@ def capture_works_preview(member: Person, folder: Path) -> None:
     """Capture the preview of a works list with one invalid row."""
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
-    member.clicks("Works")
-    member.uploads_file("File", table)
-    member.clicks("Preview import")
-    capture_both_languages(member, "works-preview")
+    member.clicks("Review and sign")
+    member.clicks("Upload your works list")
+    member.page.locator("main input[type=file]").set_input_files(table)
+    member.clicks("Upload")
+    _capture_bilingual(member, "works-preview", "Submit this list")
 
 
 def capture_signing(signer: Person) -> None:
@@ -94,13 +139,14 @@ def capture_signing(signer: Person) -> None:
     signer.opens("/demo/email")
     with signer.page.expect_navigation():
         signer.page.locator('main a[href*="/sign/"]').first.click()
-    capture_both_languages(signer, "sign-off")
+    _capture_bilingual(signer, "sign-off", "Approve and sign", scroll=True)
+    _frame_button(signer, "Approve and sign", PHONE, scroll=True)
     take_screenshot(signer, "sign-off.en.phone", PHONE)
 
 
 def capture_member_home(member: Person) -> None:
     """Capture a member's home page, then sign."""
-    capture_both_languages(member, "member-home")
+    _capture_bilingual(member, "member-home", "Review and sign")
     member.clicks("Review and sign")
     approve_letter(member)
 
@@ -117,16 +163,39 @@ def approve_letter(member: Person) -> None:
 def capture_issue(staff: Person, officer: Person, folder: Path) -> Path:
     """Capture the countersigning page and the issued letter. Return the path of the letter's PDF."""
     officer.page.goto(staff.page.url)
-    capture_both_languages(officer, "countersign")
+    _capture_bilingual(officer, "countersign", "Countersign and issue", scroll=True)
     officer.page.get_by_label("Your password", exact=True).first.fill(officer.password)
     officer.clicks("Countersign and issue")
-    staff.page.reload()
-    staff.clicks("All files")
-    staff.waits_for("Schedule of works (CSV)")
-    capture_both_languages(staff, "letter-issued")
-    letter = Path(staff.downloads("Letter (PDF", "Recipient edition", folder))
+    staff.waits_for("Download letter (PDF)")
+    _capture_bilingual(staff, "letter-issued", "Send to recipient")
+    with staff.page.expect_download() as download:
+        staff.page.get_by_role("link", name="Download letter (PDF)").first.click()
+    letter = folder / download.value.suggested_filename
+    download.value.save_as(letter)
     staff.clicks("Publish letter")
     return letter
+
+
+def _capture_delivery(staff: Person) -> None:
+    """Record the open letter's dispatch and capture its Delivery tab."""
+    staff.clicks("Delivery")
+    staff.clicks("I sent it another way")
+    staff.fills("Destination", "Legal Department, 1 Example Street")
+    staff.clicks("Record dispatch")
+    staff.clicks("Delivery")
+    _capture_small(staff, "delivery", "Record response")
+
+
+def _capture_members(staff: Person, folder: Path) -> None:
+    """Import a member and capture the list before its contact is invited."""
+    table = folder / "members.csv"
+    table.write_text(MEMBERS, encoding="utf-8")
+    staff.opens("/members")
+    staff.clicks("Import members")
+    staff.uploads_file("Member list (CSV, XLSX)", table)
+    staff.clicks("Preview import")
+    staff.clicks("Add members")
+    _capture_small(staff, "members", "Invite all")
 
 
 def capture_first_page(letter: Path, language: str) -> None:
@@ -149,18 +218,19 @@ def capture_verification(visitor: Person, letter: Path) -> None:
 
 
 def capture_review(staff: Person) -> None:
-    """Start a new letter and capture its review page."""
+    """Start a new letter and capture its first and last steps."""
     staff.opens("/")
     staff.clicks("New letter")
     staff.fills("Recipient", "Paper Kite Store")
     staff.chooses("Upload a file")
     staff.uploads_file("Letter file", EXAMPLE / "joint-letter.md")
+    _capture_small(staff, "new-letter", "Continue", scroll=True)
     staff.clicks("Continue")
     staff.fills("Signers, one per line", SIGNERS)
     staff.clicks("Continue")
     staff.sees("New company")
     staff.clicks("Continue")
-    capture_both_languages(staff, "review")
+    _capture_bilingual(staff, "review", "Send for signature")
 
 
 if __name__ == "__main__":
