@@ -26,7 +26,7 @@ from tools.camera import (
     take_screenshot,
 )
 
-SMALL = (1024, 640)
+SMALL = (1280, 680)
 OTHER_SIGNERS = ("aoi@midorinomori.example", "seun@northlight.example", "izumi@tegaki-guild.example")
 """Demo users who have yet to sign, besides the one whose home page is captured."""
 WORKS_CONTRIBUTOR = "taku@hoshizora.example"
@@ -57,7 +57,7 @@ def main() -> None:
         staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
         _capture_bilingual(staff, "staff-home", "New letter")
         staff.clicks("Fable Video 2: use of members’ works")
-        _capture_bilingual(staff, "status", "Remind")
+        _capture_bilingual(staff, "status", "Send reminders")
         capture_signing(open_user_browser(browser, portal.url))
         capture_member_home(sign_in_demo_user(browser, portal, demo.FEATURED_EMAILS[1]))
         for email in OTHER_SIGNERS:
@@ -77,7 +77,7 @@ def main() -> None:
         _capture_members(staff, folder)
 
 
-def _frame_button(person: Person, label: str, size: tuple[int, int], *, scroll: bool) -> None:
+def _frame_button(person: Person, label: str, size: tuple[int, int], *, scroll: bool = False) -> None:
     """Resize the window, and raise AssertionError unless all of the button or link is inside it.
 
     With *scroll*, the page first moves just far enough to show a button that ends a long form.
@@ -107,7 +107,7 @@ def _capture_bilingual(person: Person, name: str, button: str, *, scroll: bool =
 
 
 def _capture_small(person: Person, name: str, button: str, *, scroll: bool = False) -> None:
-    """Capture the open page in English in a small window, with *button* in the picture."""
+    """Capture the open page in English in a short window, with *button* in the picture."""
     _frame_button(person, button, SMALL, scroll=scroll)
     take_screenshot(person, f"{name}.en", SMALL)
 
@@ -139,8 +139,8 @@ def capture_signing(signer: Person) -> None:
     signer.opens("/demo/email")
     with signer.page.expect_navigation():
         signer.page.locator('main a[href*="/sign/"]').first.click()
-    _capture_bilingual(signer, "sign-off", "Approve and sign", scroll=True)
-    _frame_button(signer, "Approve and sign", PHONE, scroll=True)
+    _capture_bilingual(signer, "sign-off", "Approve and sign")
+    _frame_button(signer, "Approve and sign", PHONE)
     take_screenshot(signer, "sign-off.en.phone", PHONE)
 
 
