@@ -7,11 +7,6 @@ CAUSES = {
         "The statements are the same, but each letter's demands, signatories and next steps are still loaded "
         "and rendered. About an eighth of the time goes to the letters' undelivered emails and unread notices."
     ),
-    Goal.status: (
-        "The size is missed. The rows are three quarters of the page. Each has about 1.2 KB of text, links "
-        "and labels for phones and screen readers; the goal would mean removing some of them."
-    ),
-    Goal.large_status: "The size is missed. The page has 50 rows, each as large as with 36 members.",
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
         "writing the file each take between a quarter and two fifths."

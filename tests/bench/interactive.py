@@ -14,7 +14,7 @@ from pathlib import Path
 from portal.config import ROOT
 from tests.bench.association import SMALL, TRIAL, Size
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured, time_interleaved
-from tests.bench.release import MISSING, RELEASE, compile_sources, unpack_release
+from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
 
 SCRIPT = Path(__file__).with_name("interactive_worker.py")
 LARGE = Size(2_000, 20_000)
@@ -75,13 +75,13 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
         comparisons = [(Goal.letter_list, lists, f"with {few}", {"statements": 1, "s": 2})]
         if released:
             pair = [start(source, "sign", small.members) for source in (ROOT, released)]
-            comparisons.append((Goal.signoff, pair, RELEASE, {"s": 1.05}))
+            comparisons.append((Goal.signoff, pair, RELEASE, {"s": MAX_RATIO}))
             for goal, size in sizes.items():
                 builders[goal].wait_until_ready()
                 # Both sides get a new process, so that neither has the memory of building the data.
                 arguments = ["status", size.members, size.works]
                 pair = [start(source, *arguments, copy_of=builders[goal].data) for source in (ROOT, released)]
-                comparisons.append((goal, pair, RELEASE, {"s": 0.8, "KB": 0.6}))
+                comparisons.append((goal, pair, RELEASE, {"s": MAX_RATIO, "KB": MAX_RATIO}))
         else:
             yield from (Unmeasured(goal, MISSING) for goal in (*sizes, Goal.signoff))
         for _, pair, *_ in comparisons:

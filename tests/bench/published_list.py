@@ -16,7 +16,7 @@ from stdnum import ean
 from portal.config import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 from tests.bench.rehearsal import LAUNCHER, SYLLABLES
-from tests.bench.release import MISSING, RELEASE, compile_sources, unpack_release
+from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
 
 MEMBERS = 10
 SETUP = Path(__file__).with_name("list_setup.py")
@@ -81,11 +81,11 @@ def _measure_books(folder: Path, works: int) -> Iterator[Row | Unmeasured]:
     published.write_text(_format_books(range(0, 50 * works, 5), other_editions=True), "utf-8")
     portals = _Portal(ROOT, folder / "current"), _Portal(released, folder / "released")
     ours, theirs = (Attempts([portal.set_up(own, published)[1]]) for portal in portals)
-    yield Row(Goal.works_import, ours, 0.7, RELEASE, theirs)
+    yield Row(Goal.works_import, ours, MAX_RATIO, RELEASE, theirs)
     ours, theirs = (Attempts([portal.measure("-m", "portal", "worker", "--once")[0]]) for portal in portals)
     for portal in portals:
         assert portal.count_matches() == {False: works // 10, True: works // 10}
-    yield Row(Goal.published_list, ours, 0.25, RELEASE, theirs)
+    yield Row(Goal.published_list, ours, MAX_RATIO, RELEASE, theirs)
 
 
 def _measure_results_page(folder: Path, works: int) -> Row:

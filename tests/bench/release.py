@@ -1,4 +1,4 @@
-"""Unpack a release, so that a benchmark can run it beside the checkout."""
+"""Unpack the previous release, so that a benchmark can run it beside the checkout."""
 
 import subprocess
 import sys
@@ -6,16 +6,19 @@ from pathlib import Path
 
 from portal.config import ROOT
 
-RELEASE = "0b8a28bf"
-MISSING = f"{RELEASE} is not in this clone"
+RELEASE = "0.4"
+_COMMIT = "eaa2cad4"
+MISSING = f"release {RELEASE} ({_COMMIT}) is not in this clone"
+MAX_RATIO = 1.05
+"""The most that the checkout may cost, as a multiple of what the release costs."""
 
 
-def unpack_release(folder: Path, commit: str = RELEASE) -> Path | None:
+def unpack_release(folder: Path) -> Path | None:
     """Return the release's sources, compiled, in a new subfolder. Return None if the clone lacks it."""
-    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=False)
+    archive = subprocess.run(["git", "archive", _COMMIT], cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
         return None
-    source = folder / commit
+    source = folder / _COMMIT
     source.mkdir()
     subprocess.run(["tar", "-x"], cwd=source, input=archive.stdout, check=True)
     compile_catalogues = "-m babel.messages.frontend -q compile -d portal/translations"

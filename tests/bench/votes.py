@@ -1,4 +1,4 @@
-"""Benchmark sign-offs by link and code under load on PostgreSQL, against release 0.2."""
+"""Benchmark sign-offs by link and code under load on PostgreSQL, against the previous release."""
 
 import json
 import os
@@ -9,22 +9,21 @@ from pathlib import Path
 
 from portal.config import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
-from tests.bench.release import compile_sources, unpack_release
+from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
 
-RELEASE = "8d64eb5a"
 SCRIPT = Path(__file__).with_name("link_load.py")
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
     """Run both versions alternately, each with a proxy, two web nodes, a worker and the database."""
-    if (released := unpack_release(folder, RELEASE)) is None:
-        yield Unmeasured(Goal.votes, f"{RELEASE} is not in this clone")
+    if (released := unpack_release(folder)) is None:
+        yield Unmeasured(Goal.votes, MISSING)
         return
     compile_sources(ROOT)
     clients, companies, times = (2, 2, 1) if trial else (32, 256, 3)
     pairs = [[_run_load(source, clients, companies) for source in (ROOT, released)] for _ in range(times)]
     ours, theirs = (Attempts([run["rate"] for run in runs], "/s") for runs in zip(*pairs, strict=True))
-    yield Row(Goal.votes, ours, 0.85, RELEASE, theirs, at_least=True)
+    yield Row(Goal.votes, ours, 1 / MAX_RATIO, RELEASE, theirs, at_least=True)
     yield Row(Goal.votes, Attempts([sum(run["faults"] for run, _ in pairs)], "lost or doubled"), 0)
 
 
