@@ -205,8 +205,8 @@ def list_broken_promises(session: Session, view: RoundView, at: datetime) -> tup
     is_frozen = uses_frozen_search(view.frame)
     named = list_unconsented_mentions(session, view, at) if is_frozen else ()
     results = {item.member_id: item for item in named if item.has_answered and item.member_id in promised_ids}
-    if "supplements" not in view.frame:
-        promised_ids -= tally.current_signoffs(session, view.id, at).keys() if is_frozen else set()
+    promised_ids -= tally.current_signoffs(session, view.id, at).keys() if is_frozen else set()
+    if promised_ids and "supplements" not in view.frame:
         secret, public = list_terms(session, view.campaign_id)
         owners = {term.text: key for term in secret for key in term.owner_ids & promised_ids}
         index = TermIndex((term for term in secret if term.text in owners), public)

@@ -12,6 +12,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.digest import digest_of
 from portal.members.member_merge import map_merged_ids
 from portal.signoffs.dto import SignoffView
@@ -31,16 +32,27 @@ def was_shown(signoff: SignoffView | None, passage: str) -> bool:
 
 def list_promised_ids(session: Session, campaign_id: str) -> set[str]:
     """Return the companies whose last signature in the case was given under the earlier promise."""
-    rounds = sa.select(Round.id, Round.frame).where(Round.letter_id.in_(select_case_letters(campaign_id)))
-    is_old = {row.id: uses_frozen_search(row.frame) for row in session.execute(rounds)}
+    is_old = {row.id: uses_frozen_search(row.frame) for row in _query_frames(session, campaign_id)}
     if not any(is_old.values()):
         return set()
-    approvals = (
-        sa.select(Signoff.member_id, Signoff.round_id, Signoff.act)
-        .where(Signoff.round_id.in_(is_old), Signoff.decision.in_(APPROVALS))
+    merged = map_merged_ids(session)
+    last_was_promised = {
+        merged.get(member_id, member_id): is_old[round_id] and lacks_passages
+        for member_id, round_id, lacks_passages in _query_approvals(session, tuple(is_old))
+    }
+    promised = {key for key, was_promised in last_was_promised.items() if was_promised}
+    return promised | {key for key, into_id in merged.items() if into_id in promised}
+
+
+@db.prepared_query
+def _query_frames(campaign_id: str) -> sa.Executable:
+    return sa.select(Round.id, Round.frame).where(Round.letter_id.in_(select_case_letters(campaign_id)))
+
+
+@db.prepared_query
+def _query_approvals(round_ids: tuple[str, ...]) -> sa.Executable:
+    return (
+        sa.select(Signoff.member_id, Signoff.round_id, db.json_field(Signoff.act, "passages").is_(None))
+        .where(Signoff.round_id.in_(round_ids), Signoff.decision.in_(APPROVALS))
         .order_by(Signoff.at, Signoff.sequence)
     )
-    merged = map_merged_ids(session)
-    last = {merged.get(row.member_id, row.member_id): row for row in session.execute(approvals)}
-    promised = {key for key, row in last.items() if is_old[row.round_id] and "passages" not in row.act}
-    return promised | {key for key, into_id in merged.items() if into_id in promised}
