@@ -47,11 +47,16 @@ class QueueStatus:
 
 def get_pause(session: Session) -> Pause | None:
     """Return the current pause, if any, in one indexed query."""
+    row = db.first_or_none(_query_paused(session))
+    return Pause(row.paused_since, row.next_at, row.last_error) if row else None
+
+
+@db.prepared_query
+def _query_paused() -> sa.Executable:
     query = sa.select(Message.paused_since, Message.next_at, Message.last_error).where(
         Message.paused_since.is_not(None), Message.state.is_not_distinct_from(MessageState.queued)
     )
-    row = session.execute(query.limit(1)).first()
-    return Pause(row.paused_since, row.next_at, row.last_error) if row else None
+    return query.limit(1)
 
 
 def get_queue_status(session: Session, _act: Actor) -> QueueStatus:

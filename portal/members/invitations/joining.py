@@ -112,9 +112,13 @@ def _notify_staff(session: Session, act: Actor, member: Member, invitation_id: s
 
 def list_name_proposals(session: Session) -> list[tuple[MemberView, Mapping[str, str]]]:
     """Return each current member that has undecided names, with those names. The caller checks access."""
+    return [(member_view(row), row.proposed_names) for row in _query_name_proposals(session)]
+
+
+@db.prepared_query
+def _query_name_proposals() -> sa.Select[Member]:
     is_pending = sa.cast(Member.proposed_names, sa.Text).not_in(["{}", "null"])
-    query = sa.select(Member).where(is_pending, Member.left_at.is_(None)).order_by(Member.id)
-    return [(member_view(row), row.proposed_names) for row in session.scalars(query)]
+    return sa.select(Member).where(is_pending, Member.left_at.is_(None)).order_by(Member.id)
 
 
 def find_proposer(session: Session, member_id: str, proposed_at: datetime) -> str | None:

@@ -427,6 +427,9 @@ def _select_by_ids(ids: tuple[str, ...]) -> sa.Select[Member]:
 def load_members(session: Session, member_ids: Iterable[str]) -> Mapping[str, MemberView]:
     """Return members by ID, omitting unknown IDs."""
     ids = sorted(member_ids)
+    if len(ids) == 1:  # The request's access check has usually cached this row.
+        member = db.get_row(session, Member, ids[0])
+        return {member.id: member_view(member)} if member else {}
     views: dict[str, MemberView] = {}
     for start in range(0, len(ids), 5_000):  # SQLite allows 32,766 parameters.
         rows = _select_by_ids(session, tuple(ids[start : start + 5_000]))

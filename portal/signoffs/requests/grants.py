@@ -134,7 +134,7 @@ def declare_authority(
 
 def is_outdated_suggestion(session: Session, act: Actor, title: str) -> bool:
     """Return True if *title* is the one that the actor's link prefills, and it has since been corrected."""
-    row = session.get(SignatureRequest, act.grant.request_id) if act.grant and title else None
+    row = db.get_row(session, SignatureRequest, act.grant.request_id) if act.grant and title else None
     return row is not None and title == row.suggested_title and title != row.title
 
 
