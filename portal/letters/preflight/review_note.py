@@ -15,6 +15,7 @@ from portal.drafting.composition.brief import Publication
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.redaction import list_member_names
 from portal.lib.mentions import Mention, Term, TermIndex
+from portal.lib.title_keys import fold
 from portal.signoffs.disclosure.passages import list_party_names
 
 
@@ -66,8 +67,10 @@ def _describe(secrets: list[Mention], members: list[Mention], *, is_nameless: bo
 
 
 def _join_terms(mentions: Iterable[Mention]) -> str:
-    """List each title, and one spelling of each company's name."""
+    """List each title and company once, followed by the letter's words if they are a short form."""
     labels: dict[object, str] = {}
-    for term in (mention.term for mention in mentions):
-        labels.setdefault(term.text if term.is_title else term.owner_ids, f"“{term.text}”")
+    for mention in mentions:
+        term = mention.term
+        words = "" if fold(mention.words) == fold(term.text) else f" (“{mention.words}”)"
+        labels.setdefault(term.text if term.is_title else term.owner_ids, f"“{term.text}”{words}")
     return ", ".join(labels.values())

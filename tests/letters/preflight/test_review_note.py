@@ -41,3 +41,9 @@ def test_follow_up_gets_only_the_general_checks(portal):
         for key in (letter_id, follow_up.id)
     )
     assert first > second == GENERAL_CHECKS
+
+
+def test_note_quotes_the_words_that_shorten_a_name(portal):
+    portal.update(Member, portal.scenario.member_ids[2], names={"en": "Harbour Ltd"})
+    mention(portal, "Like the Harbour Board,")
+    assert "“Harbour Ltd” (“Harbour”)" in list_notes(portal)[0]
