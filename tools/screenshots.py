@@ -67,7 +67,7 @@ def main() -> None:
         staff.page.reload()
         staff.clicks("Close signing now")
         letter = capture_issue(staff, sign_in_demo_user(browser, portal, demo.OFFICER_EMAIL), folder)
-        capture_first_page(letter, "ja")
+        capture_first_page(ROOT / "docs/examples/japanese.pdf", "ja")
         capture_first_page(ROOT / "docs/examples/general.pdf", "en")
         capture_verification(open_user_browser(browser, portal.url), letter)
         _capture_delivery(staff)
