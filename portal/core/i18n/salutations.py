@@ -56,6 +56,8 @@ def strip_honorific(name: str) -> str:
 
 def build_salutation(company: str, person: str) -> LazyMessage | None:
     """Return the opening of an email to a person at a company, or None if both names are empty."""
+    if not person and company.endswith((PERSON_HONORIFIC, "殿")):  # An official, with the title on one line.
+        company, person = "", company
     company, person = strip_honorific(company), strip_honorific(person)
     if company and person:
         return msg("To %(member)s\nDear %(name)s,", member=company, name=person)

@@ -13,7 +13,7 @@ from itertools import dropwhile, takewhile
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural, multilingual_message
-from portal.core.i18n.salutations import COMPANY_HONORIFIC
+from portal.core.i18n.salutations import strip_honorific
 from portal.core.i18n.stamps import localize_stamp
 from portal.core.statements import is_statement
 from portal.correspondence.chronology import Chronology
@@ -72,10 +72,7 @@ class EscalationCase:
         return {
             "association": multilingual_message(self.letter["association"]["names"]),
             "addressee": multilingual_message(
-                {
-                    code: name.removesuffix(COMPANY_HONORIFIC).rstrip()
-                    for code, name in self.letter["addressee"]["names"].items()
-                }
+                {code: strip_honorific(name) for code, name in self.letter["addressee"]["names"].items()}
             ),
             "subject": multilingual_message(self.letter["subject"]),
             "reference": self.letter["reference"],

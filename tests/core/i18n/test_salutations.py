@@ -88,6 +88,7 @@ def test_addressee_block_has_honorific_only_on_last_line(
         ("Mizuki K.K.", "", "To Mizuki K.K.", "Mizuki K.K. 御中"),
         ("", "Aya Mizuki", "Dear Aya Mizuki,", "Aya Mizuki 様"),
         ("", "水城 彩様", "Dear 水城 彩,", "水城 彩 様"),
+        ("港湾大臣 水城 彩 殿", "", "Dear 港湾大臣 水城 彩,", "港湾大臣 水城 彩 様"),
         ("株式会社水城御中", "", "To 株式会社水城", "株式会社水城 御中"),
     ],
 )
