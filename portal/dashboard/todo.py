@@ -449,10 +449,11 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
         status = get_letter_status(session, act, board.campaign, letter)
         if status.issue is not None or find_letter_withdrawal(session, letter.id, with_reason=False):
             continue
+        step = get_next_step(status)
         message = msg(
             "Supplement to %(reference)s: %(stage)s",
             reference=letter.supplements.reference,
-            stage=status.stage.label,
+            stage=step.sentence if step and status.stage is LetterStage.approved else status.stage.label,
         )
         if (
             status.round is not None
@@ -460,7 +461,7 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
             and status.round.state == "lapsed"
         ):
             continue  # Nobody signed; the "Add signers" button starts over.
-        if (step := get_next_step(status)) and act.may(step.permission):
+        if step and act.may(step.permission):
             yield step if status.stage is LetterStage.signing else replace(step, sentence=message)
         elif status.round is not None:
             values = {"round_id": status.round.id}

@@ -414,3 +414,16 @@ def test_supplement_has_the_press_material_of_its_letter(issued):
     assert "support of 3 members" in client.get(f"{path}/press").text
     kit = client.get(f"/letters/{issued.issue.reference}/press-kit.zip")
     assert client.get(f"{path}/press-kit.zip").data == kit.data
+
+
+@pytest.mark.integration
+def test_supplement_pdf_is_linked_beside_the_download_of_its_letter(issued):
+    query = "//*[@id='supplement-downloads']/a/@href"
+    supplement, staff = add_late_signer(issued), client_of(issued.app, issued.scenario.staff)
+    (staff_path,) = lxml.html.fromstring(staff.get(f"/rounds/{issued.issue.round_id}").text).xpath(query)
+    pdf = staff.get(staff_path).data
+    assert pdf.startswith(b"%PDF")
+    issued.run(letters.publish_issue)
+    (public_path,) = read_public_page(issued).xpath(query)
+    assert supplement.reference in public_path
+    assert issued.app.test_client().get(public_path).data == pdf

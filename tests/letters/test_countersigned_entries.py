@@ -318,3 +318,31 @@ def test_carried_signature_keeps_its_name_and_is_asked_to_confirm_the_new_one(bu
     round_id = busy.open_supplement()
     assert [context["round_id"] for _, context in list_mail("signoffs/name_corrected")] == [round_id]
     assert busy.seal() == ["Company 2, Inc.", "Tide Guild"]
+
+
+@pytest.mark.integration
+def test_second_officer_is_asked_and_adds_a_supplement_without_works(supplement):
+    scenario = supplement.scenario
+    supplement.countersign(0)
+    officer, path = client_of(supplement.app, scenario.officers[1]), f"/rounds/{scenario.round.id}"
+    status = lxml.html.fromstring(officer.get(f"/rounds/{supplement.original.id}").text)
+    assert status.xpath("//*[@id='to-do']//a[contains(., 'awaiting an officer')]/@href") == [path]
+    page = officer.get(path).text
+    assert "accept_empty_annex" not in page
+    assert officer.post(f"{path}/issue", data=hidden_fields(page) | {"asks_annex": "1"}).status_code == 303
+    assert db.fetch(letters.find_letter_issue, scenario.round.letter_id)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_late", [False, True])
+def test_publishing_warns_of_names_if_only_a_supporter_is_named(case, is_late):
+    scenario = case.scenario
+    scenario.sign(0, consents={**CONSENTS, "naming": "unnamed"})
+    db.run(signoffs.close_round, scenario.staff, round_id=case.original.id)
+    if is_late:
+        case.seal()
+        case.open_supplement()
+    scenario.support("Tide Guild")
+    case.seal()
+    status = client_of(case.app, scenario.staff).get(f"/rounds/{case.original.id}")
+    assert "the names of signatories that agreed" in status.text

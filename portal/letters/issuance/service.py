@@ -114,7 +114,8 @@ def reserve_issue(
     a withdrawal broke the quorum, a countersignature is missing, or the preflight has a blocking finding.
     Raise `StaleDataError` if the letter differs from the displayed *changes_digest* or *entries*, if given.
     *accept_overdue* issues the letter although a deadline in it has passed.
-    Without *accept_empty_annex*, a schedule that lists no work in any edition raises `StaleDataError`.
+    Without *accept_empty_annex*, a schedule that lists no work in any edition raises `StaleDataError`,
+    except in a supplement.
     Without *accept_restored*, so does a round that was opened before a recovery.
     *keep* has the ``target`` of each finding whose passage stays in the letter.
     """
@@ -219,7 +220,7 @@ def _reserve(
         finding for finding in checked.findings if not (accept_overdue and finding.code == OVERDUE)
     )
     if (
-        not accept_empty_annex
+        not (accept_empty_annex or original)
         and checked.record["schedule"]
         and not list_edition_works(checked.record, list_editions(checked.record)[0], checked.works)
     ):

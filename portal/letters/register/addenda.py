@@ -129,6 +129,7 @@ class LetterAddenda:
     round_id: str = ""
     duplicates: int = 0
     """The signatures, here or in `active_supplements`, that repeat a company's because of a merge."""
+    issue_id: str = ""
 
     @property
     def active_supplements(self) -> dict[str, LetterAddenda]:

@@ -133,6 +133,7 @@ def _build_addenda(session: Session, row: Issue, edition: str, *, counts_only: b
         supporters=SupporterGroup(count_supporters(projection), withdrawn_supporters, names[named_members:]),
         date=projection["date"],
         round_id=row.round_id,
+        issue_id=row.id,
         notices=tuple(
             RegisterNotice(
                 notice.number,

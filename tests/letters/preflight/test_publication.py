@@ -36,7 +36,7 @@ def test_a_letter_published_without_names_names_nobody_in_public(portal):
     named = {edition.edition: edition.projection["signatories"]["named"] for edition in issue.editions}
     assert named["public"] == []
     assert [entry["agreed"] for entry in named["addressee"]] == ["public", "public"]
-    assert "No members will be named." in portal.get(staff, f"/rounds/{issue.round_id}")
+    assert "No signatories will be named." in portal.get(staff, f"/rounds/{issue.round_id}")
     db.run(letters.publish_issue, staff, issue_id=issue.id)
     for path in (f"/letters/{issue.reference}", f"/verify/{issue.reference}"):
         assert "Company 0" not in portal.app.test_client().get(path).text
