@@ -13,6 +13,7 @@ from portal.drafting import service as drafting
 from portal.letters import service, supplements
 from portal.letters.register import case_names, queries
 from portal.signoffs.dto import RoundView
+from portal.signoffs.sign_on.links import find_rejoin_path
 
 
 @dataclass(frozen=True)
@@ -30,7 +31,7 @@ class SignerSummary:
     """An issued letter as a company sees it. Times are UTC.
 
     ``edition`` is the fullest one that the company may read, or None if it may read none yet or the reader
-    has not been identified.
+    has not been identified. ``rejoin_path`` is from `find_rejoin_path`, and only for an identified supporter.
     """
 
     issue_id: str
@@ -39,6 +40,7 @@ class SignerSummary:
     published_at: datetime | None
     edition: str | None = None
     can_remove_name: bool = False
+    rejoin_path: str | None = None
 
 
 def find_letter_withdrawal(session: Session, letter_id: str, *, with_reason: bool) -> LetterWithdrawal | None:
@@ -78,4 +80,5 @@ def find_signer_summary(
         edition=next(readable, None),
         can_remove_name=act.may(Permission.name_withdraw)
         and supplements.is_named_publicly(session, act, issue_id=row.id),
+        rejoin_path=find_rejoin_path(session, round_.letter_id) if act.is_supporter else None,
     )

@@ -53,6 +53,7 @@ def test_visitor_asks_to_sign_with_three_pages_two_submissions_and_one_code(visi
     assert list_states(office) == ["unconfirmed"]
     page = visitor.confirm()
     assert "Your request has been sent" in page
+    assert "joint issuer" not in page
     assert "Tide &amp; &lt;Quay&gt; Trust" in page
     assert (list_states(office), len(read_emails("signoffs/code"))) == (["pending"], 1)
 

@@ -22,6 +22,7 @@ from portal.dashboard.signers import list_signers
 from portal.letters import service as letters
 from portal.letters.issuance.service import preview_issue
 from portal.letters.preflight.service import check_round
+from portal.letters.preflight.supporters import check_resending
 from portal.members import service as members
 from portal.members.registry.logos import describe_image
 from portal.privacy import erasure
@@ -300,7 +301,9 @@ def test_supporter_yet_to_sign_again_can_be_reminded_or_given_a_new_signer(app, 
 
 def test_supporter_is_told_when_strict_assurance_leaves_it_out(app, desk):
     desk.accept(desk.ask("Nova", email="pat@nova.example"))
-    configure(assurance="strict")
+    for assurance, count in (("standard", 0), ("strict", 1)):
+        configure(assurance=assurance)
+        assert len(db.fetch(lambda session: list(check_resending(session, desk.round.letter_id)))) == count
     desk.resend()
     assert [row.supporter.state for row in desk.queue.rows] == ["left_out"]
     assert desk.list_templates("pat@nova.example")[-1] == "signoffs/supporter_dropped"
@@ -337,6 +340,7 @@ def test_sealed_supporter_that_signs_as_a_late_member_is_reported(app, desk, ema
     desk.accept(desk.ask("Tidewater"))
     desk.ask("Delta GmbH", email=email)
     assert "use “Add signers”" in desk.status(app)
+    assert "added after countersigning" in desk.status(app)
     round_id, answer = desk.queue.gathering.id, desk.queue.requests[0].answer
     member_id = desk.office.members["Delta GmbH"]
     db.run(
@@ -433,3 +437,10 @@ def test_voided_signers_address_is_not_suggested(desk):
     db.run(void_approval, desk.staff, round_id=desk.round.id, signoff_id=signoff_id, reason="No authority.")
     emails = {signer.company: signer.email for signer in db.read(suggest_signers, desk.staff)}
     assert (emails["Acme, Inc."], emails["Delta GmbH"]) == ("", "jane@acme.example")
+
+
+def test_review_says_that_supporters_do_not_see_the_reasons(app, desk):
+    db.run(signoffs.cancel_round, desk.staff, round_id=desk.round.id, reason="Too early.")
+    desk.office.edit("fees as", "dues as")
+    path = app.url_map.bind("").build("sending.review", {"letter_id": desk.round.letter_id})
+    assert "Supporters will not." in client_for(app, desk.staff.person_id).get(path).text

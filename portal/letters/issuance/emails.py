@@ -17,6 +17,8 @@ from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.emails import build_link_secrets
 from portal.signoffs.requests.recipients import RequestedSigner
+from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.sign_on.links import is_link_open
 
 
 def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable[EditionView]) -> None:
@@ -28,6 +30,9 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     merged_readers = members.include_merge_targets(session, readers)
     current_ids = list_signatory_ids(session, issue)
     merged_ids = members.include_merge_targets(session, current_ids)
+    is_open = is_link_open(session, issue.letter_id)
+    supporters = get_roll(session, issue.round_id, supporters=True) if is_open else ()
+    left_out_ids = {line.member_id for line in supporters} - signatory_ids
     recipients, messages = list(iter_recipients(session, issue.round_id)), []
     secrets = build_link_secrets(session, act, (recipient for _, recipient in recipients))
     for member_id, recipient in recipients:
@@ -48,6 +53,7 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
                     **build_letter_context(issue, recipient),
                     "edition": "" if is_withheld else edition,
                     "is_withheld": is_withheld,
+                    "can_rejoin": member_id in left_out_ids,
                     "signatory_id": member_id if is_signatory else None,
                     "supplements": issue.record.get("supplements", {}).get("reference"),
                     "is_published": issue.state is IssueState.published,

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.core.assurance import Assurance
 from portal.core.i18n.messages import msg, msg_plural
 from portal.identity.people.email_addresses import address_key
 from portal.letters.models import IN_FORCE_STATES
@@ -17,6 +18,7 @@ from portal.letters.register import queries
 from portal.lib.company_names import get_base_key
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import find_issuer_conflict
+from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.service import get_round_unchecked
 from portal.signoffs.supporters import list_supporters
@@ -45,14 +47,13 @@ def check_entries(session: Session, act: Actor, full: Mapping[str, Any], round_i
 
 
 def check_resending(session: Session, letter_id: str) -> Iterator[Finding]:
-    """Say what sending a letter again means for its supporters."""
+    """Warn if sending a letter again would leave out its supporters."""
     if any(
-        get_roll(session, view.id, supporters=True) for view in list_letter_rounds(session, letter_id)[:1]
+        get_roll(session, view.id, supporters=True)
+        and get_campaign_assurance(session, view.campaign_id) is Assurance.strict
+        for view in list_letter_rounds(session, letter_id)[:1]
     ):
-        message = msg(
-            "Supporters will be asked to sign again. At the “Strict” assurance level they cannot, and are "
-            "told that they will be left out."
-        )
+        message = msg("Supporters cannot sign at the “Strict” assurance level and will be left out.")
         yield Finding("supporters", message)
 
 

@@ -61,6 +61,17 @@ def find_public_link(session: Session, letter_id: str) -> SignOnLinkView | None:
     return link if link and link.is_public and is_link_open(session, letter_id) else None
 
 
+def find_rejoin_path(session: Session, letter_id: str) -> str | None:
+    """Return the path for a supporter to ask again, or None unless the link is open.
+
+    It is "" once staff have replaced the link, because they choose who gets the new one.
+    """
+    if not is_link_open(session, letter_id):
+        return None
+    was_replaced = log.find_entry_time(session, "signoffs:sign_on:replaced", letter_id)
+    return "" if was_replaced else get_link_path(session.get_one(SignOnLink, letter_id))
+
+
 def is_link_open(session: Session, letter_id: str) -> bool:
     """Return True if staff have opened the letter's link and `find_obstacle` finds no obstacle."""
     link = _load_link(session, letter_id)

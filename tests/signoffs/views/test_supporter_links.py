@@ -7,7 +7,10 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.notifications.content.rendering import render_email
+from portal.notifications.mailer import get_mailer
 from portal.notifications.models import Message
+from portal.rehearsal.scenario import seal_letter
 from portal.signoffs import service as signoffs
 from portal.signoffs import supporters
 from portal.signoffs.consents import Naming
@@ -129,6 +132,43 @@ def test_supporter_signs_revision_despite_two_person_rule_and_keeps_naming(site,
     assert [entry.signoff.consents.naming for entry in list_supporters(scenario)] == [Naming.unnamed]
 
 
+def close_round(scenario, first=0):
+    for index in range(first, len(scenario.member_ids)):
+        scenario.sign(index)
+    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+
+
+def test_supporter_is_not_warned_about_the_quorum(site, supporter):
+    close_round(site.scenario, first=1)
+    enter(supporter)
+    page = supporter.client.get(f"/rounds/{site.scenario.round.id}/withdraw").text
+    assert "Withdraw answer" in page
+    assert "quorum" not in page
+
+
+@pytest.mark.integration
+def test_left_out_supporter_gets_the_sign_on_link_after_a_code_unless_replaced(site, supporter):
+    scenario, letter = site.scenario, {"letter_id": site.scenario.letter_id}
+    path = db.run(links.open_link, scenario.staff, **letter).path
+    scenario.publish(NOTE, lambda _code, text: text.replace("Yet in response", "In response", 1))
+    db.run(signoffs.close_round_if_due, scenario.staff, scenario.round.id)
+    open_round(scenario)
+    close_round(scenario)
+    scenario.countersign()
+    seal_letter(scenario.staff, scenario.letter_id, site.app.extensions["rensho-house"])
+    email = render_email("letters/issued", "en", get_last_context(scenario, "letters/issued"), get_mailer())
+    assert "add your organisation" in email[1]
+    assert "add your organisation" not in supporter.client.get(supporter.path).text
+    page = enter(supporter)
+    assert path in page.text
+    db.run(links.replace_link, scenario.staff, **letter)
+    replaced = supporter.client.get(page.request.path).text
+    assert "/sign-on/" not in replaced
+    assert "its current sign-on link" in replaced
+    db.run(links.close_link, scenario.staff, **letter)
+    assert "add your organisation" not in supporter.client.get(page.request.path).text
+
+
 def test_supporter_cannot_abstain(site, supporter):
     page = enter(supporter)
     assert 'value="abstain"' not in page.text
@@ -159,3 +199,7 @@ def test_staff_void_a_supporters_signature_from_status(site):
     site.post(staff, path, reason="The organisation did not authorise it.")
     assert list_supporters(site.scenario) == ()
     assert "Ink Society" in site.get(staff, f"/rounds/{signoff.round_id}")
+
+
+def test_broken_link_offers_sign_in_without_an_account(supporter):
+    assert ">Sign in</a></li>" in supporter.client.get(supporter.path[:-1]).text.partition("<main")[2]
