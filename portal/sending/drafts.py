@@ -26,6 +26,7 @@ from portal.lib.company_names import get_base_key
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
 from portal.members.contact_language import get_stored_language
+from portal.members.invitations.joining import list_joined_members
 from portal.members.member_merge import map_merged_ids
 from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
@@ -154,12 +155,34 @@ def delete_signers(session: Session, letter_id: str) -> None:
 
 
 def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]:
-    """Return the letter's stored list. No access check."""
+    """Return the letter's stored list. No access check.
+
+    A contact who has joined since the letter was started has the name and job title given on joining.
+    """
     query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
     rows = session.scalars(query.order_by(PlannedSigner.number))
-    return tuple(
+    signers = tuple(
         Signer(row.company, member_id=row.picked_id, is_new=row.is_new, **get_signer_fields(row))
         for row in rows
+    )
+    if not signers or not (joined := list_joined_members(session)):
+        return signers
+    started_at = drafting.load_letter(session, letter_id).created_at
+    contacts = {
+        (company, address_key(member.contact_email)): member
+        for member, joined_at in joined
+        if joined_at >= started_at and member.contact_name
+        for company in (member.id, *map(get_base_key, member.names.values()))
+    }
+    return tuple(
+        replace(signer, name=contact.contact_name, title=contact.contact_title)
+        if (
+            contact := contacts.get(
+                (signer.member_id or get_base_key(signer.company), address_key(signer.email))
+            )
+        )
+        else signer
+        for signer in signers
     )
 
 

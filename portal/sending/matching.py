@@ -185,7 +185,9 @@ def _list_errors(signer: Signer, company_error: LazyMessage | None) -> tuple[Fie
         "name": get_invitee_name_error(signer.name)
         if signer.name.strip()
         else msg("Enter the signer’s name."),
-        "email": get_email_error(signer.email),
+        "email": get_email_error(signer.email)
+        if signer.email.strip()
+        else msg("Enter the person’s email address."),
     }
     for key, value in get_details(signer).items():
         errors[key] = check_text(value, SIGNER_DETAILS[key].max_length) if value else None

@@ -11,6 +11,8 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
+from portal.members.models import Member
+from portal.sending import drafts
 from portal.sending import service as sending
 from portal.sending.privacy import erase_planned_signer
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer, read_signer_table
@@ -192,3 +194,29 @@ def test_sending_to_more_signers_than_the_limit_is_rejected(office):
         office.send(signers)
     assert [error.sentence for error in raised.value.problems] == [TOO_MANY_SIGNERS]
     assert list_mail(office) == []
+
+
+@pytest.mark.parametrize(
+    ("email", "days", "expected"),
+    [
+        ("Legal@acme.example", 1, ("Máire Kelly", "Director")),
+        ("legal@acme.example", -1, ("Mary Kelly", "CEO")),
+        ("mary@acme.example", 1, ("Mary Kelly", "CEO")),
+    ],
+)
+def test_planned_signer_takes_details_given_on_joining_later(office, email, days, expected):
+    def plan_and_join(session, act):
+        drafts.store_signers(session, office.letter.id, [Signer("Acme", "Mary Kelly", email, title="CEO")])
+        member = session.get(Member, office.members["Acme, Inc."])
+        member.contact_name, member.contact_title = "Máire Kelly", "Director"
+        member.joined_at = act.at + timedelta(days=days)
+
+    db.run(plan_and_join, office.staff)
+    (signer,) = db.read(drafts.list_signers, office.staff, letter_id=office.letter.id)
+    assert (signer.name, signer.title) == expected
+
+
+def test_signer_without_address_is_asked_for_one(office):
+    with pytest.raises(ValidationError) as caught:
+        office.send([replace(LATE_SIGNER, email="")])
+    assert "Enter the person’s email address" in caught.value.problems[0].sentence.render("en")

@@ -308,6 +308,16 @@ def _find_title(head: Sequence[Passage], known: Mapping[int, Part], has_salutati
     phrases = [n for n in unassigned if head[n].is_phrase]
     if has_salutation:
         candidates = [*titles, *phrases, *(n for n in styled if n == len(head) - 1 or head[n].kind is None)]
+        # On its own, a line in sentence case is a title however short it is.
+        candidates += [
+            n
+            for n in unassigned
+            if len(unassigned) == 1
+            and conventions.count_lowercase_words(head[n].line)
+            and head[n].line.split()[-1].islower()
+            and not any(map(head[n].has, (conventions.SENDER, conventions.CONTACT)))
+            and not conventions.ADDRESSED.match(head[n].line)
+        ]
     else:
         title_like = [n for n in phrases if conventions.TITLE.match(head[n].line)]
         follows_address = any(conventions.ADDRESSED.match(head[n].line) for n in unassigned[:1])
@@ -373,6 +383,12 @@ def _guess_addresses(
             yield Part.recipient if number in recipient else Part.letterhead
 
 
+def _names_organization(passage: Passage) -> bool:
+    """Return True for an organization's name, but not for an office such as "The Company Secretary"."""
+    office = rf"(?i)(?:the )?(?:(?:{conventions.ORGANIZATION.pattern}) )+(?:{conventions.JOB_TITLE.pattern})"
+    return passage.has(conventions.ORGANIZATION) and not re.match(office, passage.line)
+
+
 def _find_recipient(
     head: Sequence[Passage], known: Mapping[int, Part], has_salutation: bool, language: str
 ) -> range:
@@ -404,9 +420,7 @@ def _find_recipient(
         # Of two addresses above the date, the first is the sender's.
         sizes = Counter(head[n].block for n in unassigned).values()
         has_two = date_index < len(head) and len(sizes) == 2 and min(sizes) >= 3
-        sender_blocks = {
-            head[n].block for n in unassigned[:1] if has_two or head[n].has(conventions.ORGANIZATION)
-        }
+        sender_blocks = {head[n].block for n in unassigned[:1] if has_two or _names_organization(head[n])}
         others = (n for n in unassigned if head[n].block not in sender_blocks)
         starts = list(dropwhile(lambda n: sender_blocks and head[n].has(conventions.CONTACT), others))
     return range(min(starts, default=len(head)), len(head))

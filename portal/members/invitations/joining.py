@@ -110,6 +110,12 @@ def _notify_staff(session: Session, act: Actor, member: Member, invitation_id: s
         )
 
 
+def list_joined_members(session: Session) -> list[tuple[MemberView, datetime]]:
+    """Return each current member whose contact has joined, with the time. The caller checks access."""
+    query = sa.select(Member, Member.joined_at).where(Member.left_at.is_(None), Member.joined_at.is_not(None))
+    return [(member_view(row), joined_at) for row, joined_at in session.execute(query) if joined_at]
+
+
 def list_name_proposals(session: Session) -> list[tuple[MemberView, Mapping[str, str]]]:
     """Return each current member that has undecided names, with those names. The caller checks access."""
     return [(member_view(row), row.proposed_names) for row in _query_name_proposals(session)]

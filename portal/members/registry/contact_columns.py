@@ -8,7 +8,7 @@ from typing import Final
 
 from portal.core.i18n.messages import msg
 from portal.lib.contacts import fields
-from portal.lib.contacts.addresses import has_address
+from portal.lib.contacts.addresses import extract_addresses, has_address
 from portal.lib.contacts.reader import ContactTable, read_contacts
 from portal.lib.contacts.rows import read_rows
 from portal.lib.spreadsheets.table import Table
@@ -100,7 +100,8 @@ def iter_member_cells(table: MappedTable) -> Iterator[tuple[int, dict[str, str]]
     links = {(index, key.removeprefix("contact_")): link for (index, key), link in table.links.items()}
     people = read_rows(replace(table, cells=columns, links=links), (), has_header=True)
     for (line, texts), person in zip(table.iter_rows(), people, strict=True):
-        if not person.problems:
+        has_several_addresses = len(extract_addresses(person.values["email"])[0]) > 1
+        if not person.problems or (has_several_addresses and len(person.problems) == 1):
             texts.update({_MEMBER_KEYS[key]: text for key, text in person.values.items() if text})
         if fields.is_honorific(texts.get("contact_title", "")):
             del texts["contact_title"]

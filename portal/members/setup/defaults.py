@@ -6,6 +6,8 @@ import re
 import unicodedata
 from typing import Final
 
+from portal.lib.company_names import is_legal_form
+
 _MINOR_WORDS: Final = frozenset({"a", "an", "and", "for", "in", "inc", "ltd", "of", "on", "the"})
 _PUBLIC_MAIL_HOSTS: Final = frozenset(
     {"aol", "gmail", "gmx", "hotmail", "icloud", "live", "mail", "outlook", "proton", "yahoo"}
@@ -28,6 +30,7 @@ def derive_reference_code(name: str, email: str) -> str:
         for word in re.findall(r"[A-Za-z][A-Za-z0-9]*", re.sub("['’]", "", plain))
         if word.lower() not in _MINOR_WORDS
     ]
+    words = next((words[:n] for n in range(1, len(words)) if is_legal_form(" ".join(words[n:]))), words)
     if len(words) > 1:
         return "".join(word[0] for word in words[:_MAX_INITIALS]).upper()
     host: str = re.split(r"[.-]", email.rpartition("@")[2].lower())[0]

@@ -10,6 +10,7 @@ from portal.drafting.antitrust.screening import AntitrustConcern, finding_from_j
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
+from portal.rehearsal import inputs
 from tests.signoffs.scenario import EXAMPLE
 
 FLAGGED = {
@@ -286,3 +287,7 @@ def test_screening_findings_are_ordered_and_do_not_overlap(text, language):
     assert all(
         end <= finding.start < finding.end <= len(text) for end, finding in zip(ends, findings, strict=False)
     )
+
+
+def test_demo_joint_letter_is_not_flagged():
+    assert screen_text((inputs.EXAMPLE / "joint-letter.md").read_text(encoding="utf-8"), "en") == ()

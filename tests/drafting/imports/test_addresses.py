@@ -34,3 +34,17 @@ def test_address_takes_one_label_or_one_for_each_line(count):
     text = "\n".join([*ADDRESS, DATE, "Grain Tariffs", "Dear Sirs,", BODY])
     parts = [Part.recipient] * count + [Part.date, Part.subject, Part.salutation, Part.body]
     assert import_text(text, parts=parts).recipient_lines == ADDRESS
+
+
+@pytest.mark.parametrize("separator", ["\n", "\n\n"])
+@pytest.mark.parametrize("office", ["The Company Secretary", "Group General Counsel"])
+def test_office_starts_the_inside_address(office, separator):
+    text = separator.join([office, *ADDRESS]) + f"\n\nDear Sirs,\n\n{BODY}"
+    assert import_text(text).recipient_lines == (office, *ADDRESS)
+
+
+@pytest.mark.parametrize(
+    ("line", "part"), [("Protecting our books", Part.subject), ("Una van Pike", Part.recipient)]
+)
+def test_only_line_above_salutation_is_subject_if_in_sentence_case(line, part):
+    assert import_text(f"{line}\n\nDear Sirs,\n\n{BODY}").assignments[0].part is part

@@ -68,3 +68,12 @@ def test_second_import_updates_the_member_without_mixing_people(database, text, 
     (member,) = db.read(members.list_members, STAFF)
     assert get_contact(member) == expected
     assert get_contact(read_members_csv(members.write_members_csv([member])).rows[0]) == expected
+
+
+@pytest.mark.parametrize(
+    ("headings", "name"), [("Contact", "Ida Voss"), ("First name,Last name", "Ida,Voss")]
+)
+def test_two_addresses_are_reported_and_the_name_is_kept(headings, name):
+    parsed = read_members_csv(f'Company,{headings},Email\nOtter,{name},"{IDA}; bo@otter.example"')
+    assert get_contact(parsed.rows[0]) == ("Ida Voss", "", "")
+    assert [warning.column for warning in parsed.report.warnings] == ["Email"]

@@ -144,6 +144,8 @@ def test_concurrent_setup_submissions_create_one_administrator(database):
         ("Writers’ Guild, Inc.", "a@b.example", "WG"),
         ("Société des Éditeurs", "a@b.example", "SDE"),
         ("一般社団法人架空協会（ＣＯＤＡ）", "a@b.example", "CODA"),
+        ("Island Map Publishers Association CLG", "a@b.example", "IMPA"),
+        ("Verband Freier Karten e.V.", "a@b.example", "VFK"),
         ("Publishers", "a@b.example", "PUBL"),
         ("架空協会", "a@kakuu-kyokai.example", "KAKUU"),
         ("架空協会", "a@gmail.example", "REF"),
