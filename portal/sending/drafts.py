@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -165,25 +165,21 @@ def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]
         Signer(row.company, member_id=row.picked_id, is_new=row.is_new, **get_signer_fields(row))
         for row in rows
     )
-    if not signers or not (joined := list_joined_members(session)):
-        return signers
+    return tuple(_update_contacts(session, letter_id, signers)) if signers else ()
+
+
+def _update_contacts(session: Session, letter_id: str, signers: Iterable[Signer]) -> Iterator[Signer]:
+    """Replace the names under which contacts were invited. Any other name is one that staff chose."""
     started_at = drafting.load_letter(session, letter_id).created_at
-    contacts = {
-        (company, address_key(member.contact_email)): member
-        for member, joined_at in joined
-        if joined_at >= started_at and member.contact_name
+    joined = {
+        (company, address_key(member.contact_email), invited_name): member
+        for member, invited_name in list_joined_members(session, started_at)
         for company in (member.id, *map(get_base_key, member.names.values()))
     }
-    return tuple(
-        replace(signer, name=contact.contact_name, title=contact.contact_title)
-        if (
-            contact := contacts.get(
-                (signer.member_id or get_base_key(signer.company), address_key(signer.email))
-            )
-        )
-        else signer
-        for signer in signers
-    )
+    for signer in signers:
+        company = signer.member_id or get_base_key(signer.company)
+        member = joined.get((company, address_key(signer.email), signer.name))
+        yield replace(signer, name=member.contact_name, title=member.contact_title) if member else signer
 
 
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:

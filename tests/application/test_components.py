@@ -50,6 +50,7 @@ LAYOUT_CLASSES = {
     ),
     *("steps", "grid", "scroll", "unseen", "inline", "text", "plain", "paper", "chart", "cells"),
     "unless-statement",
+    "events",
 }
 _CLASS = re.compile(r'class="([^"{]*)"')
 _MACRO = re.compile(r"\{% macro (\w+)\(")

@@ -9,9 +9,12 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
+from portal.core.digest import hash_token
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
-from portal.members.models import Member
+from portal.members.invitations.contacts import invite_contacts
+from portal.members.invitations.joining import join_as_contact
+from portal.members.models import Invitation, Member
 from portal.sending import drafts
 from portal.sending import service as sending
 from portal.sending.privacy import erase_planned_signer
@@ -197,21 +200,24 @@ def test_sending_to_more_signers_than_the_limit_is_rejected(office):
 
 
 @pytest.mark.parametrize(
-    ("email", "days", "expected"),
+    ("name", "email", "expected"),
     [
-        ("Legal@acme.example", 1, ("Máire Kelly", "Director")),
-        ("legal@acme.example", -1, ("Mary Kelly", "CEO")),
-        ("mary@acme.example", 1, ("Mary Kelly", "CEO")),
+        ("Mary Kelly", "Legal@acme.example", ("Máire Kelly", "Director")),
+        ("Tom Byrne", "legal@acme.example", ("Tom Byrne", "CEO")),
+        ("Mary Kelly", "mary@acme.example", ("Mary Kelly", "CEO")),
     ],
 )
-def test_planned_signer_takes_details_given_on_joining_later(office, email, days, expected):
-    def plan_and_join(session, act):
-        drafts.store_signers(session, office.letter.id, [Signer("Acme", "Mary Kelly", email, title="CEO")])
+def test_planned_signer_takes_details_given_on_joining_later(office, name, email, expected):
+    def plan_and_invite(session, act):
+        drafts.store_signers(session, office.letter.id, [Signer("Acme", name, email, title="CEO")])
         member = session.get(Member, office.members["Acme, Inc."])
-        member.contact_name, member.contact_title = "Máire Kelly", "Director"
-        member.joined_at = act.at + timedelta(days=days)
+        member.contact_name = "Mary Kelly"
+        (sent,) = invite_contacts(session, act, member_ids=[member.id])
+        session.get(Invitation, sent.id).token_hash = hash_token("k" * 43)
 
-    db.run(plan_and_join, office.staff)
+    act = system_actor(office.staff.at)
+    db.run(plan_and_invite, act)
+    db.run(join_as_contact, act, token="k" * 43, name="Máire Kelly", title="Director")
     (signer,) = db.read(drafts.list_signers, office.staff, letter_id=office.letter.id)
     assert (signer.name, signer.title) == expected
 

@@ -23,7 +23,7 @@ from portal.members.dto import MemberView
 from portal.members.invitations.answers import lock_open_invitation_by_token
 from portal.members.invitations.revocation import describe_invitation
 from portal.members.invitations.service import get_invitee_name_error
-from portal.members.models import INVITATION_MOVES, InvitationState, Member
+from portal.members.models import INVITATION_MOVES, Invitation, InvitationState, Member
 from portal.members.registry.service import edit_member, member_view
 from portal.members.registry.validation import MemberRow, get_member_row_errors
 from portal.members.seats.service import list_active_seats
@@ -110,10 +110,11 @@ def _notify_staff(session: Session, act: Actor, member: Member, invitation_id: s
         )
 
 
-def list_joined_members(session: Session) -> list[tuple[MemberView, datetime]]:
-    """Return each current member whose contact has joined, with the time. The caller checks access."""
-    query = sa.select(Member, Member.joined_at).where(Member.left_at.is_(None), Member.joined_at.is_not(None))
-    return [(member_view(row), joined_at) for row, joined_at in session.execute(query) if joined_at]
+def list_joined_members(session: Session, since: datetime) -> list[tuple[MemberView, str]]:
+    """Return each member whose contact has joined *since*, with the name invited. No access check."""
+    is_accepted = (Invitation.member_id == Member.id) & (Invitation.answered_at == Member.joined_at)
+    query = sa.select(Member, Invitation.name).join(Invitation, is_accepted).where(Member.joined_at >= since)
+    return [(member_view(row), name) for row, name in session.execute(query)]
 
 
 def list_name_proposals(session: Session) -> list[tuple[MemberView, Mapping[str, str]]]:
