@@ -159,6 +159,14 @@ class WorkClaim:
     finding: ClaimResolution
     reason: str | None
     is_doubtful: bool = False
+    title_only_ids: frozenset[str] = frozenset()
+    """The claimants whose entries stay in the letter while the claim is open, as only a title links them."""
+
+    @property
+    def omitted_ids(self) -> frozenset[str]:
+        """The IDs of the claimants whose entries are left out of the letter until the claim is resolved."""
+        waiting = self.claimant_ids - self.finding.separate - self.title_only_ids
+        return frozenset() if self.is_resolved else waiting
 
     @property
     def is_resolved(self) -> bool:

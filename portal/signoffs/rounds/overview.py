@@ -18,6 +18,7 @@ from portal.signoffs.dto import ReminderView, RoundView, SignoffView
 from portal.signoffs.requests.links import get_sending_progress
 from portal.signoffs.rounds import progress, reminders
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
+from portal.signoffs.schedule.snapshots import count_disputed_works
 from portal.signoffs.voiding.service import ApprovalReview, review_approvals
 from portal.works import service as works
 
@@ -48,6 +49,8 @@ class RoundOverview:
     """If it is paused, whether the quorum would be missed even if every outstanding company signed."""
     checking_until: datetime | None = None
     """If it can close, the end of the period in which companies check their answers after a recovery."""
+    disputed_entries: int = 0
+    """If it can close, the number of signed list entries that ownership claims would leave out."""
 
 
 def get_round_overview(
@@ -64,6 +67,7 @@ def get_round_overview(
     submissions = works.get_latest_submissions(session, view.campaign_id) if can_close else {}
     until = tally.get_objection_deadline(session, view, act.at)
     has_details = is_open and with_details
+    has_claims = bool(submissions and works.count_open_claims(session, view.campaign_id))
     return RoundOverview(
         is_open=is_open,
         can_close=can_close,
@@ -71,6 +75,9 @@ def get_round_overview(
         awaits_objections_only=until is not None and progress.is_quorum_certain(session, view.id, until),
         closes_automatically=has_details and progress.is_sent_for_signature(session, view.id),
         unsigned_lists=len(find_unsigned_lists(session, view, answers.values(), submissions)),
+        disputed_entries=count_disputed_works(session, view.id, view.campaign_id, answers.values())
+        if has_claims
+        else 0,
         reservations=tuple(answer for answer in answers.values() if answer.reservation),
         approvals=review_approvals(session, act, view=view),
         unapplied=get_unapplied_changes(session, act, view=view),

@@ -7,7 +7,7 @@ baselines for `portal.signoffs.schedule.changes`. Nothing here checks access.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import sqlalchemy as sa
@@ -55,7 +55,8 @@ def save_snapshot(
     basis = works.capture_schedule_basis(session, campaign_id, get_signed_submissions(answers))
     content: dict[str, Any] = {
         "approvals": {signoff.member_id: signoff.submission_id for signoff in approvals},
-        "basis": basis.as_json(),
+        # A round whose first snapshot is of another event was closed by an earlier release.
+        "basis": replace(basis, keeps_title_matches=event is SnapshotEvent.closed).as_json(),
     }
     session.add(RoundSnapshot(round_id=round_id, event=event, content=content))
     session.flush()
@@ -122,10 +123,14 @@ def build_round_schedule(
 def count_disputed_works(
     session: Session, round_id: str, campaign_id: str, signoffs: Iterable[SignoffView]
 ) -> int:
-    """Count the signed works that `build_round_schedule` omits because of an unsettled claim."""
+    """Count the signed list entries that `build_round_schedule` omits because of an unsettled claim."""
     signed = get_signed_submissions(signoffs)
     basis = _get_basis(session, round_id, campaign_id, signed)
-    return len(works.list_unsettled_claims(session, campaign_id, signed, basis))
+    return sum(
+        len(claim.found_by[member_id])
+        for claim in works.list_unsettled_claims(session, campaign_id, signed, basis)
+        for member_id in claim.omitted_ids & signed.keys()
+    )
 
 
 def _get_basis(
@@ -134,4 +139,5 @@ def _get_basis(
     """Return the basis stored when the round closed, or else the current one."""
     if snapshots := list_snapshots(session, round_id):
         return snapshots[0].basis
-    return works.capture_schedule_basis(session, campaign_id, submission_ids)
+    basis = works.capture_schedule_basis(session, campaign_id, submission_ids)
+    return replace(basis, keeps_title_matches=session.get_one(Round, round_id).state is RoundState.open)

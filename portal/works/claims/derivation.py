@@ -6,9 +6,9 @@ Private to this package.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Any
 
@@ -92,6 +92,8 @@ def derive_claims(
     )
     history = decisions.load_claim_history(session, campaign_id, basis.decision_ids if basis else None)
     claims = _build_claims(shared, _build_fingerprints(shared), history)
+    if basis and not basis.keeps_title_matches:
+        claims = tuple(replace(claim, title_only_ids=frozenset()) for claim in claims)
     return DerivedClaims(submission_ids, shared, claims, history)
 
 
@@ -255,7 +257,7 @@ def _build_claim(shared: SharedWork, fingerprints: Sequence[str], history: Claim
     }
     ruling, reason = history.ruling({*work_keys, *fingerprints}, fingerprints)
     resolution = resolve_claim(answers, ruling, is_doubtful=shared.is_doubtful)
-    return WorkClaim(
+    claim = WorkClaim(
         work_keys[0],
         rows,
         found_by,
@@ -264,3 +266,20 @@ def _build_claim(shared: SharedWork, fingerprints: Sequence[str], history: Claim
         reason if resolution.ruled else None,
         shared.is_doubtful,
     )
+    is_confirmed = (ruling is not None and bool(ruling.owners)) or any(
+        answer is not None and answer.ours and not answer.is_different for answer in answers.values()
+    )
+    if claim.is_resolved or is_confirmed:
+        return claim
+    # Until a person says that it is one work, a matching title is a guess and must not remove an entry.
+    return replace(claim, title_only_ids=claim.claimant_ids - _find_identified_members(shared))
+
+
+def _find_identified_members(shared: SharedWork) -> set[str]:
+    """Return the IDs of the members whose rows share an identifier or URL with another member's."""
+    prefixes = ("id:", "at:")
+    if not shared.key.startswith(prefixes):  # A work is named after its most reliable link.
+        return set()
+    held = {(entry.member_id, key) for entry in shared.rows for key in entry.keys if key.startswith(prefixes)}
+    holders = Counter(key for _, key in held)
+    return {member_id for member_id, key in held if holders[key] > 1}

@@ -76,8 +76,8 @@ def _count_new_claims(
 ) -> Mapping[str, int]:
     """Count, by member, the submitter's *claims* that need an answer because of this submission.
 
-    Each claim is reported by the most recent submission involved. Works that were in the member's previous
-    submission are not reported again.
+    A member is asked once per work: the second list to include it asks both members, and each later list asks
+    only its own. Works that were in the member's previous submission are not reported again.
     """
     previous = sa.select(Submission.id).where(
         Submission.campaign_id == submission.campaign_id,
@@ -95,18 +95,12 @@ def _count_new_claims(
     previous_keys = filter_submitted_keys(session, session.scalar(previous), set(keys).union(*keys.values()))
     counts: Counter[str] = Counter()
     for claim in claims:
-        newest = max(
-            (latest[member_id] for member_id in claim.rows),
-            key=lambda view: (view.submitted_at, view.id),
-        )
-        if (
-            newest.id == submission.id
-            and claim.key not in previous_keys
-            and not previous_keys.issuperset(keys[claim.key])
-        ):
+        in_order = sorted(claim.rows, key=lambda key: (latest[key].submitted_at, latest[key].id))
+        position = in_order.index(submission.member_id)
+        if position > 0 and claim.key not in previous_keys and not previous_keys.issuperset(keys[claim.key]):
             counts.update(
                 member_id
-                for member_id in claim.rows
+                for member_id in (in_order[:2] if position == 1 else [submission.member_id])
                 if claim_status_for_member(member_id, claim.answers, claim.finding) is MemberClaimStatus.asked
             )
     return counts

@@ -43,18 +43,21 @@ class ScheduleBasis:
     """Everything that decides, at one moment, whose works a schedule lists.
 
     ``submission_ids`` holds each member's list, by member ID, and ``decision_ids`` the answers and rulings on
-    claims. Both refer to immutable rows.
+    claims. Both refer to immutable rows. ``keeps_title_matches`` is False for rounds that closed before 0.5,
+    in which every open claim left its works out.
     """
 
     submission_ids: Mapping[str, str]
     decision_ids: frozenset[str]
     restrictions: Restrictions
+    keeps_title_matches: bool = True
 
     def as_json(self) -> dict[str, Any]:
         return {
             "submissions": dict(self.submission_ids),
             "decisions": sorted(self.decision_ids),
             "restrictions": serialize_restrictions(self.restrictions),
+            "keeps_title_matches": self.keeps_title_matches,
         }
 
     @classmethod
@@ -63,7 +66,12 @@ class ScheduleBasis:
             submission_id: {int(number): frozenset(names) for number, names in by_number.items()}
             for submission_id, by_number in value["restrictions"].items()
         }
-        return cls(value["submissions"], frozenset(value["decisions"]), restrictions)
+        return cls(
+            value["submissions"],
+            frozenset(value["decisions"]),
+            restrictions,
+            value.get("keeps_title_matches", False),
+        )
 
 
 def serialize_restrictions(restrictions: Restrictions) -> dict[str, Any]:

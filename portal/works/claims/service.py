@@ -1,8 +1,9 @@
 """Answer and settle claims to works that several members list, and build a letter's schedule.
 
 Claims are derived from the latest submissions and never stored; only answers and rulings are
-(`portal.works.claims.decisions`). A work with an unsettled claim is left out of the schedule. A letter's
-claims are frozen when its vote closes, so later answers affect only later letters.
+(`portal.works.claims.decisions`). A work with an unsettled claim is left out of the schedule, unless only
+its title matches. A letter's claims are frozen when its vote closes, so later answers affect only later
+letters.
 """
 
 from __future__ import annotations
@@ -269,7 +270,7 @@ def build_works_schedule(
         (entry.member_id, entry.number): group
         for group, claim in zip(derived.shared, derived.claims, strict=True)
         for entry in group.rows
-        if entry.member_id not in claim.finding.separate
+        if entry.member_id not in claim.finding.separate | claim.title_only_ids
     }
     owners_of = {
         group.key: claim.finding.owners for group, claim in zip(derived.shared, derived.claims, strict=True)
@@ -300,11 +301,7 @@ def list_unsettled_claims(
 ) -> tuple[WorkClaim, ...]:
     """Return the unsettled claims that keep works of these submissions out of `build_works_schedule`."""
     derived = _derive_letter_claims(session, campaign_id, submission_ids, basis)
-    return tuple(
-        claim
-        for claim in derived.claims
-        if not claim.is_resolved and (claim.claimant_ids - claim.finding.separate) & submission_ids.keys()
-    )
+    return tuple(claim for claim in derived.claims if claim.omitted_ids & submission_ids.keys())
 
 
 def find_unowned_works(

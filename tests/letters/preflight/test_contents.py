@@ -14,6 +14,7 @@ from portal.letters.issuance import service as issuance
 from portal.letters.preflight.contents import Visibility, WorksContents
 from portal.letters.preflight.service import review_round
 from portal.letters.record.schedule import read_schedule
+from portal.signoffs import service as signoffs
 from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
 from portal.works.service import WorkListing
@@ -69,6 +70,7 @@ def build_mixed_letter():
     submit(scenario, 1, *make_works("Elm", "Fern", "Gale"))
     submit(scenario, 2, *make_works("Heath", "Iris", "Juniper"))
     submit(scenario, 3, *make_works("Contested", "Kelp"))
+    run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0))
     submission = scenario.submissions[scenario.member_ids[1]]
     scope = {"campaign_id": scenario.campaign_id, "member_id": submission.member_id}
     db.run(works.accept_submission, scenario.staff, **scope, submission_id=submission.id)
@@ -122,11 +124,29 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
         "3 works listed for the recipient only": lists,
         "1 company that declined": "?vote=declined#companies",
         "1 company without a current answer": "?vote=missing#companies",
-        "1 disputed work": f"{lists}/claims",
+        "1 disputed works list entry": f"{lists}/claims",
         "4 withheld works": lists,
         "5 works added or renamed after their companies signed": lists,
     }
     assert read_summary(site, scenario.officers[0]) == read_summary(site, scenario.staff) == expected
+
+
+def test_closing_keeps_title_matches_and_warns_of_each_disputed_entry(installation, tmp_path):
+    scenario = make_scenario(2)
+    for index in range(2):
+        submit(scenario, index, *make_works("Contested", "Home"))
+    run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0)[:1])
+    open_round(scenario)
+    scenario.sign(0)
+    scenario.sign(1, consents={**CONSENTS, "listing": "withheld"})
+    site = Site(small_app(tmp_path / "data"), scenario)
+    assert "2 works list entries will be left out" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
+    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    counts = read_contents(scenario, installation).works
+    assert (counts.scheduled, counts.disputed) == (Visibility(1, 0, 1), 2)
+    issue = sign_and_issue(scenario, installation)
+    issuance.seal_if_quick(scenario.officers[0], issue_id=issue.id, house=installation)
+    assert db.read(letters.get_issue, scenario.staff, issue.id).editions
 
 
 @pytest.mark.both_databases

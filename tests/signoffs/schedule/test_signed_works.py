@@ -219,6 +219,7 @@ def test_works_list_submitted_after_closing_does_not_change_schedule(scenario, s
 def test_claim_answered_after_closing_does_not_add_work_to_schedule(scenario, schedule):
     for member in (0, 1):
         submit(scenario, member, OLD)
+    run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0))
     scenario.open("1")
     scenario.carry(0)
     run_as(scenario, 1, works.answer_claims, keys=list_claim_keys(scenario, 1), answer=NOT_OURS)
@@ -228,6 +229,7 @@ def test_claim_answered_after_closing_does_not_add_work_to_schedule(scenario, sc
 def test_removing_a_disputed_work_before_closing_ends_the_dispute(scenario, schedule):
     submit(scenario, 0, OLD)
     submit(scenario, 1, OLD, NEW)
+    run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0))
     scenario.open()
     scenario.sign(0)
     scenario.sign(1)

@@ -60,7 +60,7 @@ ALSO_MIST = WorkRow(
 )
 
 
-def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
+def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
     scenario.submit_works(scenario.one, MIST, ROCKET)
     scenario.submit_works(scenario.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
     assert (
@@ -68,7 +68,12 @@ def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
         open_claims(scenario, scenario.one),
         open_claims(scenario, scenario.asked),
     ) == (1, 1, 0)
-    assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [ROCKET.title, "Salt"]
+    assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [
+        MIST.title,
+        ROCKET.title,
+        "Salt",
+        ALSO_MIST.title,
+    ]
     (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
     assert own_claim.row == replace(MIST, consent=WorkListing.public)
     assert "secret" not in repr(own_claim)
@@ -99,6 +104,51 @@ def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
     (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     assert claim.is_resolved
     assert all(item.ours for item in claim.answers.values())
+
+
+def test_title_matches_keep_their_own_consent_except_in_a_basis_from_an_earlier_release(scenario):
+    ids = {
+        act.member_id: scenario.submit_works(act, WorkRow("Home"), consent=consent).id
+        for act, consent in ((scenario.one, "public"), (scenario.other, "withheld"))
+    }
+    answer_claims(scenario, scenario.one, DIFFERENT_WORKS)
+    stored = db.fetch(works.capture_schedule_basis, scenario.campaign_id, ids).as_json()
+
+    def build():
+        return db.fetch(
+            works.build_works_schedule, scenario.campaign_id, ids, works.ScheduleBasis.from_json(stored)
+        )
+
+    assert [(row.owners, row.consent) for row in build()] == [
+        ((scenario.one.member_id,), WorkListing.public),
+        ((scenario.other.member_id,), WorkListing.withheld),
+    ]
+    del stored["keeps_title_matches"]
+    assert build() == ()
+
+
+def test_title_match_stays_in_while_others_share_a_url(scenario):
+    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
+    for act in (scenario.one, scenario.other):
+        scenario.submit_works(act, WorkRow("Home", url="https://songs.example/home"))
+    scenario.submit_works(scenario.asked, WorkRow("Home"))
+    rows = schedule(scenario, scenario.one, scenario.other, scenario.asked)
+    assert [row.owners for row in rows] == [(scenario.asked.member_id,)]
+
+
+def test_further_list_with_the_same_work_asks_only_its_own_member(scenario):
+    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
+    for act in (scenario.one, scenario.other, scenario.asked):
+        db.run(lambda s, a: insert(s, "person", id=a.person_id), act)
+        db.run(
+            lambda s, a: insert(
+                s, "seat", person_id=a.person_id, member_id=a.member_id, roles=["manager"], title={}
+            ),
+            act,
+        )
+        works.notify_new_claims(scenario.staff, {"submission_id": scenario.submit_works(act, MIST).id})
+    recipients = Counter(to for to, _, _ in db.read(list_messages, scenario.staff))
+    assert list(recipients.values()) == [1, 1, 1]
 
 
 def test_different_works_need_every_claimant_and_lapse_when_a_row_changes(app):
@@ -174,6 +224,7 @@ def test_schedule_omits_filler_numbers(scenario):
 def test_schedule_names_only_signatories_as_owners(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
+    answer_claims(scenario, scenario.other, ClaimAnswer(ours=True))
     assert schedule(scenario, scenario.one) == ()  # A non-signatory also claims the work.
     assert (
         len(
@@ -366,6 +417,7 @@ def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
             lambda s, _a: len(works.list_unsettled_claims(s, scenario.campaign_id, ids)), scenario.staff
         )
 
+    answer_claims(scenario, scenario.asked, ClaimAnswer(ours=True), days=-1)
     answer_claims(scenario, scenario.one, NOT_OURS)
     assert (count_unsettled(scenario.one), count_unsettled(scenario.other), count_unsettled(*acts)) == (
         0,
@@ -410,7 +462,11 @@ def test_seasons_of_one_title_are_separate_claims(scenario):
     assert [first.row.title_en, second.row.title_en] == ["Mist Season 1", "Mist Season 2"]
     for act in (scenario.one, scenario.other):
         assert db.run(works.mark_joint, act, **scenario.scope(act), keys=[first.key]) == 1
-    assert [row.titles["en"] for row in schedule(scenario, scenario.one, scenario.other)] == ["Mist Season 1"]
+    assert [row.titles["en"] for row in schedule(scenario, scenario.one, scenario.other)] == [
+        "Mist Season 1",
+        "Mist Season 2",
+        "Mist Season 2",
+    ]
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
     assert len(schedule(scenario, scenario.one, scenario.other)) == 2
 
@@ -741,9 +797,9 @@ def test_real_lists_yield_40_claims_and_2030_scheduled_works(scenario, shared_da
 
 
 @pytest.mark.parametrize("changes", [{"kind": WorkKind.other, "creators": ()}, {"published": "2012"}])
-def test_work_with_another_type_or_year_is_left_out_until_answered(scenario, changes):
+def test_work_with_another_type_or_year_is_listed_separately_until_answered(scenario, changes):
     film = WorkRow("Low Tide", kind=WorkKind.film, published="2013", creators=("Ida Voss",))
     scenario.submit_works(scenario.one, film)
     scenario.submit_works(scenario.other, replace(film, **changes), consent="withheld")
     assert (open_claims(scenario), open_claims(scenario, scenario.one)) == (1, 1)
-    assert schedule(scenario, scenario.one, scenario.other) == ()
+    assert [len(row.owners) for row in schedule(scenario, scenario.one, scenario.other)] == [1, 1]
