@@ -170,7 +170,7 @@ def capture_issue(staff: Person, officer: Person, folder: Path) -> Path:
     _capture_bilingual(staff, "letter-issued", "Send to recipient")
     with staff.page.expect_download() as download:
         staff.page.get_by_role("link", name="Download letter (PDF)").first.click()
-    letter = folder / download.value.suggested_filename
+    letter: Path = folder / download.value.suggested_filename
     download.value.save_as(letter)
     staff.clicks("Publish letter")
     return letter
