@@ -34,6 +34,7 @@ from portal.correspondence import validators
 from portal.correspondence.dto import DeliveryView, build_delivery_view
 from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
 from portal.correspondence.service import get_correspondence_issue, hide_secret_entry, log_delivery
+from portal.drafting.text.inline import to_plain_text
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
@@ -179,8 +180,15 @@ def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, languag
         get_localized_text(record["addressee"].get(key), language) for key in ("names", "person")
     )
     letter, day = LayoutContext(record), date.fromisoformat(record["date"])
+    # A Japanese salutation (拝啓) names nobody.
+    salutations = (
+        multilingual_message({language: to_plain_text(block["text"])})
+        for section in record["sections"].get(language, ())
+        for block in section["blocks"]
+        if block["kind"] == "salutation" and language != "ja"
+    )
     paragraphs = [
-        build_salutation(company, person),
+        next(salutations, build_salutation(company, person)),
         # A finished PDF prints its own date and number, which may differ from the record's.
         msg(
             "Please find attached the letter “%(subject)s” from %(association)s. Its verification "

@@ -14,9 +14,11 @@ from portal.sending.signers import is_japanese
 
 _PUBLIC_BODY: Final = re.compile(
     r"\b(?:administration|agency|authority|board|bureau|commission|committee|department|ministry|office"
-    r"|parliament|senate)\b(?! building)",
+    r"|parliament|senate)\b(?! building| house)",
     re.IGNORECASE,
 )
+_POSTAL_LINE: Final = re.compile(r"\d|(?:g?\.?p\.? ?o\.? box|(?:locked|private) bag|level)\b", re.IGNORECASE)
+_PLACE: Final = re.compile(r"\d|\b(?:house|buildings?|hall|tower|floor|street|road)$", re.IGNORECASE)
 
 
 def build_addressee(
@@ -83,6 +85,14 @@ def _find_organization(lines: Sequence[str]) -> int:
     for number, line in enumerate(lines[:3]):
         if is_japanese(line) or CONTACT.search(line):
             break
-        if (ORGANIZATION.search(line) or _PUBLIC_BODY.search(line)) and not JOB_TITLE.search(line):
+        is_employer = (
+            0 < number < len(lines) - 1
+            and JOB_TITLE.search(lines[number - 1])
+            and _POSTAL_LINE.match(lines[number + 1])
+            and not _PLACE.search(line)
+        )
+        if (is_employer or ORGANIZATION.search(line) or _PUBLIC_BODY.search(line)) and not JOB_TITLE.search(
+            line
+        ):
             return number
     return 0

@@ -140,6 +140,17 @@ def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
     assert draft.subject.endswith(f"({issue.reference})")
 
 
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_cover_note_reuses_salutation_except_in_japanese(office, monkeypatch, language):
+    sections = {language: [{"blocks": [{"kind": "salutation", "text": "Dear **Minister**"}]}]}
+    changes = {"sections": sections, "presentation": {"recipient_language": language}}
+    editions = [replace(one, projection={**one.projection, **changes}) for one in office.letter.editions]
+    issue = replace(office.letter, editions=tuple(editions))
+    monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
+    draft = office.issued.run(letter_email.build_draft, office.staff, house=office.house)
+    assert draft.note.startswith("Dear Minister\n\n") == (language == "en")
+
+
 def attachments(message):
     return {part.get_filename(): part.get_content() for part in message.iter_attachments()}
 

@@ -86,6 +86,12 @@ def make_logo():
     return data.getvalue()
 
 
+def test_extension_email_suits_companies_that_have_answered(compose):
+    body = get_body(compose("signoffs/extended", earlier="2026-12-11T08:00:00.000000Z", reason="Holidays"))
+    assert f"View letter:\n{SIGN_URL}\n" in body
+    assert "revision" not in body
+
+
 def test_text_and_html_parts_name_sender_addressees_and_deadline(compose):
     message = compose(addressees=[{"en": "Fable AI"}, "Fable Japan"], message="Thank you for your help.")
     for body in get_body(message), get_body(message, "html"):

@@ -11,6 +11,7 @@ from portal import db
 from portal.drafting import working_copy
 from portal.drafting.images import prepare_image
 from portal.drafting.imports.reader import ImportedLetter, import_text
+from portal.drafting.imports.service import set_subject
 from portal.drafting.prosemirror import EditorMode, source_to_json
 from portal.drafting.text.blocks import build_sections
 from portal.drafting.text.document import Block, BlockKind
@@ -162,6 +163,9 @@ def test_imported_images_are_stored_with_the_draft(app, office):
         ("Canal Authority\n7 Lock Street\n\nRiver Board\n2 Weir Road", "Canal Authority", ["7 Lock Street"], ["River Board, 2 Weir Road"]),
         ("Ms Ann Reed\nCommittee Chair\n7 Board Street", "Ms Ann Reed", ["Committee Chair", "7 Board Street"], []),
         ("Ms Ann Reed\nCanal Board\n\nMr Tom Weir\nRiver Board", "Ms Ann Reed", ["Canal Board"], ["Mr Tom Weir, River Board"]),
+        ("The Hon Ann Reed MP\nMinister for Canals\nParliament House\nCANBERRA ACT 2600", "The Hon Ann Reed MP", ["Minister for Canals", "Parliament House", "CANBERRA ACT 2600"], []),
+        ("Mr Tom Weir\nChief Executive Officer\nCanal Post\nGPO Box 1777", "Canal Post", ["GPO Box 1777"], []),
+        ("Mr Tom Weir\nDirector\nCanal House\n7 Lock Street", "Mr Tom Weir", ["Director", "Canal House", "7 Lock Street"], []),
         ("見本運河株式会社\n代表取締役 見本 太郎 様", "見本運河株式会社", [], []),
         ("運河庁長官\n見本 太郎 殿\n河川庁 御中", "見本 太郎 殿", ["運河庁長官"], ["河川庁 御中"]),
     ],
@@ -222,3 +226,17 @@ def test_invalid_paste_notices_are_rejected_and_the_text_is_kept(user, notices):
 def test_paste_notices_do_not_apply_to_an_upload(user):
     paste(user, "comments=Settle", start="upload", file=upload(FINISHED))
     assert "Comments were removed." not in user.page
+
+
+@pytest.mark.parametrize(
+    ("body", "kept"),
+    [
+        (["Keep the fees.", "We can meet."], 1),
+        (["We can meet.", "Keep the fees."], 2),
+        (["Keep the fees."], 1),
+    ],
+)
+def test_typed_subject_replaces_first_paragraph_with_same_words(body, kept):
+    imported = set_subject(import_text("\n\n".join(["Dear Minister,", *body])), "Keep the Fees.")
+    (section,) = imported.texts["en"].sections
+    assert [block.text for block in section.blocks] == ["Dear Minister,", *body[-kept:]]

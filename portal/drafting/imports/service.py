@@ -24,7 +24,8 @@ from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.models import Letter
 from portal.drafting.service import LetterView
 from portal.drafting.text.blocks import list_entries
-from portal.drafting.text.document import LANGUAGE, MAX_SUBJECT, BlockKind, Document
+from portal.drafting.text.document import LANGUAGE, MAX_SUBJECT, BlockKind, Document, Section
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.plain_text import SourceParser, parse_document
 from portal.drafting.text.validation import validate_document
 from portal.lib.storage.store import FileStore
@@ -52,7 +53,20 @@ def require_parts(imported: ImportedLetter, parts: Sequence[Part] | None) -> Imp
 def set_subject(imported: ImportedLetter, subject: str) -> ImportedLetter:
     """Return *imported* with *subject* in its first language."""
     language, text = next(iter(imported.texts.items()))
-    return replace(imported, texts={**imported.texts, language: replace(text, subject=subject)})
+    text = replace(text, subject=subject, sections=_drop_repeated_subject(text.sections, subject))
+    return replace(imported, texts={**imported.texts, language: text})
+
+
+def _drop_repeated_subject(sections: tuple[Section, ...], subject: str) -> tuple[Section, ...]:
+    """Remove the first paragraph if it only repeats *subject*, unless it is the only one."""
+    paragraphs = [b for section in sections for b in section.blocks if b.kind is BlockKind.paragraph]
+    if (
+        not paragraphs[1:]
+        or to_plain_text(paragraphs[0].text, notes=True).casefold().split() != subject.casefold().split()
+    ):
+        return sections
+    first = replace(sections[0], blocks=tuple(b for b in sections[0].blocks if b is not paragraphs[0]))
+    return (first, *sections[1:]) if first.heading or first.blocks else sections[1:]
 
 
 def describe_default_subject(subject: str) -> LazyMessage:
