@@ -47,6 +47,7 @@ from portal.signoffs.rounds.roll import (
     parse_rule_for_roll,
 )
 from portal.signoffs.schedule.marks import describe_current_list
+from portal.signoffs.sign_on.lifecycle import has_pending_requests
 from portal.works.published_lists.service import count_unanswered, count_unchecked
 from portal.works.published_lists.tasks import is_check_running
 from portal.works.service import get_latest_submissions
@@ -220,6 +221,7 @@ def check_review(
         *preflight.check_planned_letter(session, act, review.plan(parsed)),
         *_check_accounts(session, review),
         *_check_removed_users(session, review),
+        *_check_pending_requests(session, review),
         *_check_locations(session, review),
         *_check_list_coverage(session, review),
         *(_check_email(session, act, review, mail) if mail else ()),
@@ -242,6 +244,16 @@ def _check_removed_users(session: Session, review: Review) -> Iterator[readiness
             email=email,
         )
         yield readiness.CheckResult("accounts", readiness.Severity.mind, message)
+
+
+def _check_pending_requests(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
+    """Warn that sending a changed letter lapses the requests to sign that await review."""
+    if has_pending_requests(session, review.letter.id):
+        message = msg(
+            "Some requests to sign have not been reviewed. If you send a changed letter, they will lapse "
+            "and their senders will have to ask again."
+        )
+        yield readiness.CheckResult("sign_on_requests", readiness.Severity.mind, message)
 
 
 def _check_email(

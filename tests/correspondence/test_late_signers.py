@@ -216,7 +216,9 @@ def test_unanswered_company_keeps_its_link_for_the_next_supplement(issued):
     token, before = read_token(SILENT), list_recipients("signoffs/request")
     issued.scenario.sign(3, consents=PUBLIC)
     officer = client_of(issued.app, issued.scenario.officers[0])
-    assert "Countersign and add</button>" in officer.get(f"/rounds/{issued.scenario.round.id}").text
+    page = officer.get(f"/rounds/{issued.scenario.round.id}").text
+    assert "Countersign and add</button>" in page
+    assert "Companies that have not answered can still sign" in page
     visitor, signer = issued.app.test_client(), client_with(issued.app, start_code_session(token))
     tabs = [issued.open_link(token, client) for client in (visitor, signer)]
     countersign_and_add(issued)

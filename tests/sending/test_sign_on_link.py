@@ -53,6 +53,29 @@ def test_lapsed_request_is_not_offered_a_link_that_the_revision_closes(site, off
     assert "/sign-on/" not in email
 
 
+@pytest.mark.integration
+def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(site, office):  # noqa: F811
+    page = open_review(site)
+    assert "they will lapse" not in page
+    press(site, page, 303, send="1", sign_on="y")
+    visitor = Visitor(site.app, get_link(office).path)
+    visitor.ask()
+    visitor.confirm()
+    path = db.run(links.replace_link, office.staff, letter_id=office.letter.id).path
+    office.edit("keep", "never raise")
+    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    assert "they will lapse" in page
+    press(site, page, 303, send="1", note="Stronger.")
+    (email,) = read_emails("signoffs/sign_on_lapsed")
+    status = visitor.client.get(visitor.response.request.path).text
+    assert "The letter has been revised" in status
+    assert path not in email + status
+
+
+def test_review_explains_the_order_of_officers(site):  # noqa: F811
+    assert "order in which they countersign" in open_review(site)
+
+
 def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(site, office):  # noqa: F811
     round_id = send_with_link_only(site, office).rpartition("/")[2]
     db.run(signoffs.cancel_round, office.staff, round_id=round_id, reason="Second thoughts.")

@@ -168,6 +168,10 @@ def test_requests_survive_closing_and_join_a_supplement_after_issue(app, desk):
     assert desk.supporters == ["Nova", "Tidewater"]
     assert page.count("Not added yet") == 1
     assert f"/rounds/{desk.queue.gathering.id}" in page
+    page = client_for(app, desk.staff.person_id).get(f"/rounds/{desk.queue.gathering.id}").text
+    assert "Countersign and add</button>" in page
+    assert "No companies have been asked to sign" in page
+    assert "Companies that have not answered" not in page
 
 
 def test_requests_stay_pending_while_the_letter_is_not_out_for_signature(app, desk):

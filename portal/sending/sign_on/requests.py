@@ -88,7 +88,7 @@ class Application:
 
 @dataclass(frozen=True)
 class RequestStatus:
-    """A confirmed request, as its sender sees it. ``link_path`` is set for a lapsed one, if it is open."""
+    """A confirmed request, as its sender sees it. A lapsed one has the path from `find_rejoin_path`."""
 
     state: RequestState
     organisation: str
@@ -216,14 +216,14 @@ def _confirm(session: Session, act: Actor, token: str, request_token: str, code:
 def get_status(session: Session, act: Actor, *, token: str) -> RequestStatus:
     """Return the state of the confirmed request that has this token. Raises `NotFound`."""
     row = _get_confirmed(session, token)
-    offers_link = row.state is RequestState.lapsed and links.is_link_open(session, row.letter_id)
+    path = links.find_rejoin_path(session, row.letter_id) if row.state is RequestState.lapsed else None
     return RequestStatus(
         row.state,
         row.organisation,
         row.email,
         build_round_view(session, get_round_row(session, row.round_id)).subject,
         _find_signature_request(session, act, row) is not None,
-        links.get_link_path(session.get_one(SignOnLink, row.letter_id)) if offers_link else "",
+        path or "",
     )
 
 

@@ -90,7 +90,10 @@ class RoundTermsForm(Form):
         default=Visibility.nothing.value,
     )
     officers_needed = IntegerField(
-        _l("Countersignatures required"), default=1, validators=[InputRequired(), NumberRange(min=1, max=20)]
+        _l("Countersignatures required"),
+        default=1,
+        validators=[InputRequired(), NumberRange(min=1, max=20)],
+        description=_l("Officers are printed in the order in which they countersign."),
     )
     accept_typed_signatories = BooleanField(_l("Keep the typed names in the text"))
 

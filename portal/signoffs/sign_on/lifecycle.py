@@ -23,15 +23,20 @@ _UNCONFIRMED_LIFETIME: Final = timedelta(hours=24)
 
 def expects_supporters(session: Session, letter_id: str) -> bool:
     """Return True if the letter's link is open, or a request awaits review."""
+    return links.is_link_open(session, letter_id) or has_pending_requests(session, letter_id)
+
+
+def has_pending_requests(session: Session, letter_id: str) -> bool:
+    """Return True if a request to sign the letter awaits review."""
     pending = sa.select(SignOnRequest.id).filter_by(letter_id=letter_id, state=RequestState.pending)
-    return links.is_link_open(session, letter_id) or session.scalar(pending.limit(1)) is not None
+    return session.scalar(pending.limit(1)) is not None
 
 
 def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
     """Lapse the pending requests whose content differs from this new round's, and email their senders."""
-    if (link := session.get(SignOnLink, view.letter_id)) is None:
+    if session.get(SignOnLink, view.letter_id) is None:
         return
-    path = links.get_link_path(link) if links.is_link_open(session, view.letter_id) else ""
+    path = links.find_rejoin_path(session, view.letter_id)
     digests = sa.tuple_(
         SignOnRequest.revision_digest, SignOnRequest.consent_digest, SignOnRequest.frame_digest
     )

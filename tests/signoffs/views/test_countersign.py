@@ -35,6 +35,7 @@ def test_former_countersigning_page_redirects_to_status(site, status):  # noqa: 
 @pytest.mark.integration
 def test_first_officer_returns_to_status_and_second_sees_the_countersignature(site, status):  # noqa: F811
     first, second = site.scenario.officers
+    assert "order in which they countersign" in site.get(first, status)
     assert site.post(first, f"{status}/issue", page=status).location == status
     page = site.get(first, status)
     assert "Another officer must also countersign" in page
