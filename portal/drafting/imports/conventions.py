@@ -118,6 +118,8 @@ _CLOSING: Final = _compile(
 )
 AMBIGUOUS_CLOSING: Final = _compile(r"^(?:thank|many|with (?:\w+ )?respect|respectfully,|以上)")
 """The start of a closing that is also used in the middle of a letter."""
+CLOSING_HINT: Final = _compile(r",(?! (?:[bn]v|a[bgs]|sa|sarl|oy)\b)|\b(?:mihi|hilsen|hälsningar)\b")
+"""Sets an unknown closing apart from a company's name in sentence case."""
 _LOWERCASE: Final = r"(?<!\S)(?!(?:of|and|for|the|on|in|de|des|du|la|der|für|und)\b)[a-zа-я]"
 _MEMO_LABEL: Final = r"(?:To|From|CC|[Cc]c|Date|R[Ee]|Subject): "
 _RUN_IN_FORMULA: Final = re.compile(

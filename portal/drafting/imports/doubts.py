@@ -66,9 +66,12 @@ def find_doubts(blocks: Sequence[tuple[Part, Sequence[Passage]]]) -> set[int]:
             )
         elif part is Part.reference:  # A line above the salutation that fitted nothing else.
             is_doubtful = first.kind is not BlockKind.reference and not first.has(conventions.REFERENCE)
-        elif part is Part.subject:  # The first line of the address, or a date.
+        elif part is Part.closing:
+            is_doubtful = not first.is_closing
+        elif part is Part.subject:  # The first line of the address or of the body, or a date.
+            may_be_body = Part.salutation in parts[:number] and not first.is_emphasized
             is_above_address = parts[number + 1 : number + 2] == [Part.recipient]
-            is_doubtful = (is_above_address or first.has(_DAY_AND_YEAR)) and not (
+            is_doubtful = (may_be_body or is_above_address or first.has(_DAY_AND_YEAR)) and not (
                 conventions.SUBJECT_LABEL.match(first.line) or conventions.TITLE.match(first.line)
             )
         else:  # The missing subject or recipient.

@@ -36,6 +36,9 @@ def guess_ending(passages: Sequence[Passage]) -> list[Part]:
     start = _find_names(passages[:end])
     if start in {0, end} or end == closing_index or _is_introduced(passages[start - 1], passages[start]):
         start = end
+    if closing_index is None and start < end:
+        closing_index = next((n for n in (start - 1, start) if n and _may_be_closing(passages[n:end])), None)
+        start = closing_index or start
     parts = [Part.body] * start
     current = Part.signature
     for number, passage in enumerate(passages[start:], start):
@@ -59,6 +62,20 @@ def guess_ending(passages: Sequence[Passage]) -> list[Part]:
         else:
             parts.append(Part.enclosure)
     return parts
+
+
+def _may_be_closing(passages: Sequence[Passage]) -> bool:
+    """Return True if *passages* start with a short formula in sentence case, above a person's name."""
+    first = passages[0]
+    return bool(
+        first.kind is BlockKind.paragraph
+        and re.fullmatch(r"[^\W\d]+(?:,? [^\W\d]+){1,5},?", first.line)
+        and first.line[0].isupper()
+        and first.line[1:].islower()
+        and first.has(conventions.CLOSING_HINT)
+        and not first.has(conventions.SENDER)
+        and any(not conventions.SENDER.search(p.line.partition(",")[0]) for p in passages[1:2])
+    )
 
 
 def _is_name(passage: Passage) -> bool:

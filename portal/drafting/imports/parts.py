@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum, auto
-from itertools import dropwhile, takewhile
+from itertools import dropwhile, pairwise, takewhile
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
@@ -181,7 +181,22 @@ def guess_head(passages: Sequence[Passage]) -> list[Part]:
         known_parts |= _continue_subject(head, recipient)
     parts = list(_guess_addresses(head[:end], known_parts, bool(salutation), recipient))
     greeting = Part.body if Part.body in parts else Part.salutation
+    if salutation and {Part.subject, Part.body}.isdisjoint(parts):
+        has_late_subject |= _starts_with_plain_subject(passages[salutation.stop :])
     return parts + [greeting] * len(salutation) + [Part.subject] * has_late_subject
+
+
+def _starts_with_plain_subject(passages: Sequence[Passage]) -> bool:
+    """Return True if a short line without final punctuation stands above the start of a sentence."""
+    return any(
+        first.kind is BlockKind.paragraph
+        and re.fullmatch(r".{1,79}[\w)]", first.line)
+        and first.line[0].isupper()
+        and following.is_prose
+        and following.line[:1].isupper()
+        and following.block != first.block
+        for first, following in pairwise(passages[:2])
+    )
 
 
 def _continue_subject(head: Sequence[Passage], recipient: range) -> dict[int, Part]:

@@ -246,6 +246,7 @@ def list_remaining_doubts(
     printed = {
         Part.body: [passage.text for passage in passages if passage.kind is BlockKind.paragraph],
         Part.reference: [passage.text for passage in passages if passage.kind is BlockKind.reference],
+        Part.closing: [passage.text for passage in passages if passage.kind is BlockKind.closing],
         Part.subject: list(document.subject.values()),
         Part.recipient: [
             *(line for key in ("names", "person", "office") for line in (addressee.get(key) or {}).values()),

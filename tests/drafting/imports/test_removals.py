@@ -65,3 +65,23 @@ def test_only_the_blocks_with_a_question_mark_are_doubtful(source):
 def test_columns_above_the_text_are_reported(head, is_reported):
     notices = import_text(f"{head}\nDear Sirs,\nWe object to it.\nOats\tHigh\nRye\tLow").notices
     assert any(notice.loss is Loss.side_by_side for notice in notices) is is_reported
+
+
+@pytest.mark.parametrize("gap", ["\n", "\n\n"])
+@pytest.mark.parametrize("line", ["Ngā mihi", "Nāku noa, nā", "Is mise le meas,"])
+def test_unknown_closing_is_kept_as_doubtful(line, gap):
+    blocks = import_text(f"{TEXT}|{line}{gap}Owen Hale{gap}Chair".replace("|", "\n\n")).assignments
+    assert [(block.text, block.part) for block in blocks if block.is_doubtful] == [(line, "closing")]
+
+
+@pytest.mark.parametrize("name", ["Una Pike,", "Una van Dijk,", "Una,", "Oat plc,", "Moulins réunis"])
+def test_name_is_not_kept_as_a_closing(name):
+    blocks = import_text(f"{TEXT}|{name}|Owen Hale|Chair".replace("|", "\n\n")).assignments
+    assert {block.part for block in blocks[3:]} <= {"signature", "signatories"}
+
+
+@pytest.mark.parametrize(("head", "part"), [("", "subject"), ("Re: Grain\n\n", "body")])
+@pytest.mark.parametrize("line", ["Copyright Act review: AI training on games", "Parcel prices for books"])
+def test_plain_line_below_the_salutation_is_the_subject_if_there_is_no_other(line, head, part):
+    blocks = import_text(f"{head}Dear Sirs,\n\n{line}\n\nWe object to it.").assignments
+    assert [(block.text, block.part) for block in blocks if block.is_doubtful] == [(line, part)]
