@@ -200,6 +200,8 @@ class OwnClaim:
     stands: MemberClaimStatus
     ruled: bool
     is_doubtful: bool = False
+    is_title_only: bool = False
+    """Whether the entry stays in the letter while the claim is open, as only a title links it."""
 
     @property
     def needs_action(self) -> bool:

@@ -78,7 +78,8 @@ def _describe_saved_list(campaign_id: str) -> dict[str, Any] | None:
 
 @bp.app_template_global("has_shared_works")
 def _has_shared_works(campaign_id: str) -> bool:
-    """Return True if another member also lists a work of the user's company."""
+    """Return True if another member also lists a work of the user's company, not just the same title."""
     act = current_actor()
     may_read = act.member_id and act.may(Permission.claim_read)
-    return bool(may_read and db.read(works.list_own_claims, act, **member_scope(act, campaign_id)))
+    claims = db.read(works.list_own_claims, act, **member_scope(act, campaign_id)) if may_read else ()
+    return any(not claim.is_title_only for claim in claims)

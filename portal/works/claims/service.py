@@ -342,6 +342,7 @@ def _to_own_claim(claim: WorkClaim, member_id: str) -> OwnClaim:
         status,
         claim.finding.ruled,
         claim.is_doubtful,
+        is_title_only=member_id in claim.title_only_ids,
     )
 
 

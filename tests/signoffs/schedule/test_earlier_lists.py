@@ -441,7 +441,10 @@ def test_company_with_a_shared_work_is_told_and_its_short_list_has_no_search(sit
     db.run(works.replace_rows, site.member(1), **other, rows=ROWS)
     db.run(works.submit_list, site.member(1), **other, consent="public")
     page = sign(open_link(site), works_titles="Moon")
-    assert "Check for ownership claims" in page.text
+    assert "may be left out" not in page.text
+    (claim,) = db.read(works.list_own_claims, site.member(1), **other)
+    db.run(works.mark_joint, site.member(1), **other, keys=[claim.key])
+    assert "may be left out" in page.open(page.path).text
     own_list = page.open(f"/campaigns/{site.scenario.campaign_id}/works").text
     assert "Moon" in own_list
     assert "Search by title" not in own_list
