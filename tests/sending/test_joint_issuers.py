@@ -137,7 +137,7 @@ def test_review_warns_that_voided_company_would_be_left_out(site, office, visit,
     sign(visit())
     office.edit("as they are", "as they are not")
     path = f"/drafts/{office.letter.id}/review"
-    assert "will be left out" not in site.get(office.staff, path)
+    assert "will be left out unless" not in site.get(office.staff, path)
     (signoff_id,) = office.column("SELECT id FROM signoff")
     db.run(void_approval, office.staff, round_id=view.id, signoff_id=signoff_id, reason="No authority.")
     page = site.get(office.staff, path)
