@@ -137,6 +137,8 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
         "portal/works/fields/identifier_cleanup.py",  # Interpolates the names of its own schemes.
         "portal/letters/privacy.py",  # Escapes each word first.
         # These combine constant parts of a pattern.
+        "portal/drafting/imports/pdf_signatories.py",
+        "portal/lib/pdf/uploads/paragraphs.py",
         "portal/drafting/imports/conventions.py",
         "portal/works/matching/identity.py",
         "portal/works/published_lists/matching.py",
