@@ -177,7 +177,7 @@ _STAGE_CUES = {
     "out for comments": "^Draft circulated",
     "out for signature": "^Letter sent for signature|^The letter has changed:|Please sign again|^Deadline extended",
     "paused": "^Extend the deadline or end signing",
-    "approved": "(?i)^(please )?countersign|^Letter approved|^Signing has closed and the letter is approved",
+    "approved": "(?i)^(please )?countersign|ready to countersign|^Signing has closed and the letter is approved",
     "issued": "^(Letter issued|Issued)",
     "published": "has been published|^Published",
     "withdrawn": r"\d has been withdrawn|^Withdrawn",
