@@ -331,11 +331,13 @@ def _normalize_newlines(text: str) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
+@db.prepared_query
+def _query_texts(letter_id: str) -> sa.Select[WorkingText]:
+    return sa.select(WorkingText).where(WorkingText.letter_id == letter_id)
+
+
 def _load_working_copy(session: Session, view: LetterView) -> dict[str, WorkingCopyText]:
-    rows = {
-        row.language: row
-        for row in session.scalars(sa.select(WorkingText).where(WorkingText.letter_id == view.id))
-    }
+    rows = {row.language: row for row in _query_texts(session, view.id)}
     return {
         language: WorkingCopyText(
             language,

@@ -88,16 +88,25 @@ def select_merges() -> sa.Subquery:
 @db.cached_query
 def map_merged_ids(session: Session) -> dict[str, str]:
     """Return the current ID of every entry that has been merged, by its own ID."""
-    merged_ids = session.scalars(sa.select(Merged.member_id)).all()
-    return {member_id: get_company_id(session, member_id) for member_id in merged_ids}
+    return {row.member_id: get_company_id(session, row.member_id) for row in _query_merged_ids(session)}
+
+
+@db.prepared_query
+def _query_merged_ids() -> sa.Executable:
+    return sa.select(Merged.member_id)
+
+
+@db.prepared_query
+def _query_merged_into(member_ids: tuple[str, ...]) -> sa.Executable:
+    return sa.select(Merged.member_id).where(Merged.into_id.in_(member_ids))
 
 
 @db.cached_query
 def _list_with_merged(session: Session, member_id: str) -> tuple[str, ...]:
     member_ids, frontier = [member_id], {member_id}
     while frontier:
-        query = sa.select(Merged.member_id).where(Merged.into_id.in_(frontier))
-        frontier = set(session.scalars(query)).difference(member_ids)
+        rows = _query_merged_into(session, tuple(frontier))
+        frontier = {row.member_id for row in rows}.difference(member_ids)
         member_ids += sorted(frontier)
     return tuple(member_ids)
 

@@ -197,10 +197,15 @@ def _skip_late_withdrawal(session: Session, round_id: str, latest: SignoffView) 
 
 def list_members_with_withdrawals(session: Session, round_id: str) -> Sequence[str]:
     """Return the sorted ids of the members that withdrew an answer or had an approval voided."""
+    return [row.member_id for row in _query_withdrawn_members(session, round_id)]
+
+
+@db.prepared_query
+def _query_withdrawn_members(round_id: str) -> sa.Executable:
     query = sa.select(Signoff.member_id).where(
         Signoff.round_id == round_id, Signoff.decision == Decision.withdraw
     )
-    return session.scalars(query.distinct().order_by(Signoff.member_id)).all()
+    return query.distinct().order_by(Signoff.member_id)
 
 
 _IS_WITHDRAWAL = sa.and_(Signoff.decision == Decision.withdraw, ~is_deferred(Signoff))

@@ -158,7 +158,7 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
     """Return the mentions in the text that the frozen search finds, and for which a consent is lacking."""
     if view.frozen_at is not None or not view.leads_to_letter:
         return ()
-    roll = get_roll(session, view.id)
+    roll = _query_roll_names(session, view.id)
     answers = tally.current_signoffs(session, view.id, at)
     approvals = {signoff.member_id: signoff for signoff in tally.filter_approvals(view.rule, answers)}
     mentioned = _find_mentioned_titles(
@@ -195,6 +195,12 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
             (line.member_id, mention.kind), NamedMember(line.names, mention, has_answered, line.member_id)
         )
     return tuple(results.values())
+
+
+@db.prepared_query
+def _query_roll_names(round_id: str) -> sa.Executable:
+    query = sa.select(RollEntry.member_id, RollEntry.names, RollEntry.legal_name)
+    return query.where(RollEntry.round_id == round_id, IS_MEMBER).order_by(RollEntry.member_id)
 
 
 def list_broken_promises(session: Session, view: RoundView, at: datetime) -> tuple[NamedMember, ...]:

@@ -146,11 +146,11 @@ def to_offline_view(session: Session, row: OfflineAnswer) -> OfflineAnswerView:
     )
 
 
-@db.cached_query
-def _list_undecided(session: Session, round_id: str) -> tuple[OfflineAnswer, ...]:
+@db.prepared_query
+def _list_undecided(round_id: str) -> sa.Select[OfflineAnswer]:
     is_decided = sa.exists().where(OfflineAnswerOutcome.heard_id == OfflineAnswer.id)
     query = sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, ~is_decided)
-    return tuple(session.scalars(query.order_by(OfflineAnswer.id)))
+    return query.order_by(OfflineAnswer.id)
 
 
 def list_unconfirmed_answers(session: Session, act: Actor, *, round_: RoundView) -> list[OfflineAnswerView]:

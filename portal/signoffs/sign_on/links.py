@@ -51,7 +51,7 @@ def get_link(session: Session, act: Actor, *, letter_id: str) -> SignOnLinkView 
 
 @db.cached_query
 def _load_link(session: Session, letter_id: str) -> SignOnLinkView | None:
-    row = session.get(SignOnLink, letter_id)
+    row = db.get_row(session, SignOnLink, letter_id)
     return _to_view(row) if row else None
 
 
