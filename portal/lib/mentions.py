@@ -12,6 +12,7 @@ import unicodedata
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Any, Final, NamedTuple
 from urllib.parse import unquote
 
@@ -78,9 +79,18 @@ class TermIndex:
 
     def __init__(self, terms: Iterable[Term], public: Iterable[Term] = (), repeatable: Any = None) -> None:
         self._terms = _index_terms(terms)
-        self._public = _index_terms(public if self._terms else ())
-        self._keys = sorted({key for key, _is_title in (*self._terms, *self._public)})
+        self._term_keys = sorted({key for key, _is_title in self._terms})
+        self._public_terms = tuple(public if self._terms else ())
         self._repeatable = [match for text in _iter_texts(repeatable) for match in self._search(text)]
+
+    @cached_property
+    def _public(self) -> dict[tuple[str, bool], Term]:
+        """Built on the first match, because most texts have none and most terms are public."""
+        return _index_terms(self._public_terms)
+
+    @cached_property
+    def _all_keys(self) -> list[str]:
+        return sorted({*self._term_keys, *(key for key, _is_title in self._public)})
 
     def find(self, value: Any, *, is_title: bool = False) -> list[Mention]:
         """Return the distinct mentions in a string, or in the strings of a JSON value, in order.
@@ -99,9 +109,11 @@ class TermIndex:
         return list(dict.fromkeys(mentions))
 
     def _search(self, text: str, *, is_title: bool = False) -> Iterator[tuple[Term, _Span]]:
+        if not any(_iter_keys(text, self._term_keys)):
+            return
         public_end = 0
         term_ends: dict[str, int] = {}  # A term's short form within its full form is no second mention.
-        for start, end, key in sorted(self._iter_keys(text), key=lambda match: (match[0], -match[1])):
+        for start, end, key in sorted(_iter_keys(text, self._all_keys), key=lambda hit: (hit[0], -hit[1])):
             span = _Span(
                 _SENTENCE_BREAK.split(text[max(0, start - _MAX_CONTEXT) : start])[-1],
                 text[start:end],
@@ -116,18 +128,19 @@ class TermIndex:
                     term_ends[term.text] = end
                     yield term, span
 
-    def _iter_keys(self, text: str) -> Iterator[tuple[int, int, str]]:
-        """Yield the start, end and key of each run of tokens that spells a term."""
-        tokens = [(*token.span(), fold(token[0])) for token in _TOKEN.finditer(text if self._keys else "")]
-        for first, (start, _end, _word) in enumerate(tokens):
-            key = ""
-            for _start, end, word in map(tokens.__getitem__, range(first, len(tokens))):
-                key += word
-                position = bisect_left(self._keys, key)
-                if position == len(self._keys) or not self._keys[position].startswith(key):
-                    break
-                if self._keys[position] == key:
-                    yield start, end, key
+
+def _iter_keys(text: str, keys: list[str]) -> Iterator[tuple[int, int, str]]:
+    """Yield the start, end and key of each run of tokens that spells one of the sorted *keys*."""
+    tokens = [(*token.span(), fold(token[0])) for token in _TOKEN.finditer(text if keys else "")]
+    for first, (start, _end, _word) in enumerate(tokens):
+        key = ""
+        for _start, end, word in map(tokens.__getitem__, range(first, len(tokens))):
+            key += word
+            position = bisect_left(keys, key)
+            if position == len(keys) or not keys[position].startswith(key):
+                break
+            if keys[position] == key:
+                yield start, end, key
 
 
 def _is_mention(term: Term, span: _Span, is_title_field: bool) -> bool:

@@ -411,7 +411,6 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
         context.report.table()
         missing = join_messages(verdict.missing)
         raise Conflict(msg("Quorum not met, so no letter was issued. Still needed: %(what)s", what=missing))
-    keep = _print_questions(context, round_id)
     with context.report.phase(msg("Countersigning, issuing and sealing"), 3) as step:
         round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
         step()
@@ -423,6 +422,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
             frame_digest=round_.frame_digest,
         )
         step()
+        keep = _print_questions(context, round_id)  # Only now, so that issuing reuses the layout check.
         staff = context.staff()
         try:
             issue = scenario.seal_letter(staff, letter_id, context.house, keep)

@@ -7,6 +7,10 @@ CAUSES = {
         "The statements are the same, but each letter's demands, signatories and next steps are still loaded "
         "and rendered. About an eighth of the time goes to the letters' undelivered emails and unread notices."
     ),
+    Goal.catalogue: (
+        "The schedule now prints each work's URL, so the letter has two thirds more pages to draw, verify and "
+        "email. A rehearsal also reviews the letter for passages that the officer would be asked about."
+    ),
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
         "writing the file each take between a quarter and two fifths."

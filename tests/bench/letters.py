@@ -46,8 +46,8 @@ def _measure_layout(*, trial: bool) -> Row:
     """Render one letter with a schedule in the current layout and in the one before it."""
     record, schedule = example(4 if trial else 500)
     current, previous = time_interleaved(
-        lambda: pdf_letter.render_letter_pdf(record, schedule),
-        lambda: pdf_letter.render_letter_pdf(record | {"layout": LAYOUT - 1}, schedule),
+        lambda: letters_subprocess.render_new_letter(record, schedule),
+        lambda: letters_subprocess.render_new_letter(record | {"layout": LAYOUT - 1}, schedule),
         times=1 if trial else 31,
         warm=not trial,
     )

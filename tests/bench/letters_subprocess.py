@@ -20,11 +20,18 @@ The portal tags a long schedule per page. Typst could only tag it per cell, whic
 
 def ours(folder: Path) -> Callable[[], bytes]:
     """Return a function that renders the letter in *folder* with the portal's typesetter."""
-    from portal.letters.pdf.letter import render_letter_pdf
-
     record = json.loads((folder / "record.json").read_bytes())
     schedule = (folder / "schedule.csv").read_bytes()
-    return lambda: render_letter_pdf(record, schedule)
+    return lambda: render_new_letter(record, schedule)
+
+
+def render_new_letter(record: dict, schedule: bytes) -> bytes:
+    """Render a letter without the table cells that an earlier attempt has wrapped."""
+    from portal.letters.pdf.letter import render_letter_pdf
+    from portal.lib.pdf.tables import _wrap_cell
+
+    _wrap_cell.cache_clear()
+    return render_letter_pdf(record, schedule)
 
 
 def typst(folder: Path) -> Callable[[], bytes]:

@@ -199,14 +199,7 @@ class TableBlock:
         available = width * 1000 / self.look.size
         if "\n" not in text and style.width(text) <= available:
             return [text]
-        return [line for part in text.split("\n") for line in self._wrap_line(part, width, style)]
-
-    def _wrap_line(self, text: str, width: float, style: FontFamily) -> list[str]:
-        lines = wrap_to_width(text, style, self.look.size, width)
-        # A lone character would not be read as part of the name above.
-        if len(lines) > 1 and len(lines[-1]) == 1:
-            return wrap_to_width(text, style, self.look.size, width - 2 * self.look.size)
-        return lines
+        return list(_wrap_cell(text, style, self.look.size, width))
 
     # --- Drawing ---
 
@@ -332,6 +325,19 @@ class TableBlock:
             sheet.draw_text(
                 x + self._span(), baseline, note, look.size, style=look.style, align="right", colour=GREY
             )
+
+
+@lru_cache(8_192)  # Each edition repeats the schedule.
+def _wrap_cell(text: str, style: FontFamily, size: float, width: float) -> tuple[str, ...]:
+    return tuple(line for part in text.split("\n") for line in _wrap_line(part, style, size, width))
+
+
+def _wrap_line(text: str, style: FontFamily, size: float, width: float) -> list[str]:
+    lines = wrap_to_width(text, style, size, width)
+    # A lone character would not be read as part of the name above.
+    if len(lines) > 1 and len(lines[-1]) == 1:
+        return wrap_to_width(text, style, size, width - 2 * size)
+    return lines
 
 
 @lru_cache(1024)  # Rules have the same positions on most pages.

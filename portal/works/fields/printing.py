@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import lru_cache
 from string import punctuation
 from urllib.parse import quote
 
@@ -24,10 +25,14 @@ def list_printed_identifiers(identifiers: Iterable[str], url: str) -> tuple[str,
     A URL is percent-encoded, so that any font can print it. It is left out if it is then too long for a
     table row, or is not a plain web address, such as one with a password.
     """
-    printed = list(identifiers)
-    if get_url_key(url):
-        if found := find_identifiers(WorkField.url, url, guess=False)[0]:
-            printed += map(str, found)
-        elif len(encoded := quote(url, safe=punctuation)) <= MAX_URL:
-            printed.append(encoded)
-    return tuple(dict.fromkeys(printed))
+    return tuple(dict.fromkeys((*identifiers, *_format_url(url))))
+
+
+@lru_cache(8_192)  # A letter's works are collected for each check, and again to issue it.
+def _format_url(url: str) -> tuple[str, ...]:
+    if not get_url_key(url):
+        return ()
+    if found := find_identifiers(WorkField.url, url, guess=False)[0]:
+        return tuple(map(str, found))
+    encoded = quote(url, safe=punctuation)
+    return (encoded,) if len(encoded) <= MAX_URL else ()

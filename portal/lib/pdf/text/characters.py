@@ -94,6 +94,8 @@ def continues_cluster(before: str, char: str) -> bool:
 
 def split_clusters(text: str) -> list[str]:
     """Split *text* into clusters, each a base character with its marks and selectors."""
+    if text.isascii():
+        return list(text)
     parts: list[str] = []
     for char in text:
         if parts and continues_cluster(parts[-1], char):

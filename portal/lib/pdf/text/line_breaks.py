@@ -34,10 +34,10 @@ _SPACE_CHARACTERS = "".join(SPACES)
 _ORDINARY_KANA = "".join(
     sorted(set(map(chr, (*range(0x3041, 0x3097), *range(0x30A1, 0x30FB)))) - NO_LINE_START)
 )
-# Two kinds of run need no rule inside: a plain word with its trailing spaces is never broken, and ordinary
-# kana and kanji can be broken anywhere.
+# Two kinds of run need no rule inside: ASCII without a hyphen, with its trailing spaces, is never broken, and
+# ordinary kana and kanji can be broken anywhere.
 _STEP = re.compile(
-    f"([{_ORDINARY_KANA}\u4e00-\u9fff])([{_ORDINARY_KANA}\u4e00-\u9fff]*)|([A-Za-z0-9]+ *|.)", re.DOTALL
+    f"([{_ORDINARY_KANA}\u4e00-\u9fff])([{_ORDINARY_KANA}\u4e00-\u9fff]*)|([!-,.-~]+ *|.)", re.DOTALL
 )
 
 
