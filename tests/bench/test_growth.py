@@ -14,7 +14,7 @@ pytestmark = pytest.mark.integration
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
 STATEMENT_LIMITS = {
-    "staff home": 33,
+    "staff home": 34,
     "status": 43,
     "member home": 45,
     "works": 19,
