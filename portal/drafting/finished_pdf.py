@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -16,7 +17,7 @@ from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.drafting.models import UploadedPdf
+from portal.drafting.models import Revision, UploadedPdf
 from portal.drafting.text.document import Block, BlockKind, Document, FinishedPdf, Section
 from portal.drafting.text.inline import escape_inline
 from portal.lib.pdf.uploads.service import UNPRINTED_MARK, CleanedPdf
@@ -90,6 +91,20 @@ def store_pdf(
 def is_stored_pdf(session: Session, file: str) -> bool:
     """Return True if `store_pdf` recorded the digest *file*. No access check."""
     return session.get(UploadedPdf, file) is not None
+
+
+def is_pdf_revision(session: Session, revision_id: str) -> bool:
+    """Return True for a finished PDF. A revision never changes, so a session queries each only once."""
+    known: dict[str, bool] = session.info.setdefault("pdf_revisions", {})
+    if revision_id not in known:
+        known[revision_id] = bool(_select_pdf_revision(session, revision_id))
+    return known[revision_id]
+
+
+@db.prepared_query
+def _select_pdf_revision(revision_id: str) -> sa.Executable:
+    has_pdf = db.json_field(Revision.document, "pdf").is_not(None)
+    return sa.select(Revision.id).where(Revision.id == revision_id, has_pdf)
 
 
 def attach_pdf(session: Session, document: Document, file: str) -> Document:

@@ -15,6 +15,7 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
+from portal.drafting.finished_pdf import is_pdf_revision
 from portal.drafting.text.document import check_text
 from portal.signoffs.consents import Consents, Naming, fit_consents, parse_consents
 from portal.signoffs.dto import RoundView, SignoffView
@@ -160,8 +161,7 @@ def get_current_digests(view: RoundView, submission: str | None) -> DisplayedDig
 
 def fit_corrections(session: Session, revision_id: str, consents: Mapping[str, Any]) -> dict[str, Any]:
     """Return *consents*, with corrections not allowed if the revision is a finished PDF, which takes none."""
-    is_pdf = drafting.load_revision(session, revision_id).document.pdf is not None
-    return {**consents, "corrections": False} if is_pdf else dict(consents)
+    return {**consents, "corrections": False} if is_pdf_revision(session, revision_id) else dict(consents)
 
 
 def validate_answer_content(
