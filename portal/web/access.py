@@ -226,8 +226,11 @@ def reject_malformed_request() -> None:
 def _redirect_to_base_url(base_url: str) -> None:
     """Redirect at most once, marking the URL: behind a proxy that rewrites Host, the request comes back."""
     if "moved" not in request.args:
-        query = f"{quote(request.query_string, safe='%&=+/')}&moved=1".removeprefix("&")
-        abort(redirect(f"{base_url}{quote(request.path)}?{query}"))
+        query = quote(request.query_string, safe="%&=+/")
+        url = f"{base_url}{quote(request.path)}?{query}"
+        response = redirect(url.removesuffix("?"))  # Its body links to the unmarked URL.
+        response.location = f"{url}&moved=1" if query else f"{url}moved=1"
+        abort(response)
 
 
 def _get_host_name() -> str:

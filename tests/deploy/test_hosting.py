@@ -156,6 +156,7 @@ def test_former_host_redirects_once_to_the_same_path_at_the_base_url(sqlite_data
     for path in ("/verify/FCA-1", "/verify?reference=a%26b", "/%40other.example", "/%5Cother.example/%3F"):
         response = client.get(path, base_url="https://old.example")
         assert response.location == f"https://new.example{path}{'&' if '?' in path else '?'}moved=1"
+        assert f'href="https://new.example{path}"' in response.text
         assert client.get(response.location.replace("new.", "old.")).status_code == 400
     assert client.post("/verify", base_url="https://old.example").status_code == 400
 

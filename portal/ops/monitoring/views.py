@@ -142,6 +142,7 @@ class _SchemaCheck:
 
 def hold_requests_until_migrated(app: Flask) -> None:
     """Make the pages of *app* return 503 until the database is migrated, and log the remedy once."""
+    exempt = {*access.PROBE_ENDPOINTS, "assets.file", "v1.description"}
     schema, log_once = _SchemaCheck(), cache(logging.getLogger(__name__).error)
     message = msg(
         "The database needs to be set up or upgraded. Stop this server and run “%(command)s”.",
@@ -149,7 +150,7 @@ def hold_requests_until_migrated(app: Flask) -> None:
     )
 
     def hold_request() -> tuple[str, int] | None:
-        if request.endpoint in {*access.PROBE_ENDPOINTS, "assets.file"} or not schema.is_behind():
+        if request.endpoint in exempt or not schema.is_behind():
             return None
         log_once(str(message))
         return render_fallback_page(msg("Rensho is not ready"), message), 503
