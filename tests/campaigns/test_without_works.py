@@ -33,6 +33,8 @@ from tests.signoffs.scenario import CONSENTS, build_scenario
 FORBIDDEN = re.compile(
     r".{0,40}(\bworks\b|\ba work\b|schedule|著作物|\bAI\b|copyright).{0,40}", re.IGNORECASE
 )
+RANDOM_TOKEN = re.compile(r"[A-Za-z0-9+/]{42,}=*|[A-Za-z0-9_-]{22,}")
+"""A hash, signature or link's secret, which can spell a short word by chance."""
 CAMPAIGN_PAGES = ("campaigns.", "desk.status", "desk.campaign", "desk.export", "desk.figures", "signoffs.", "letters.", "correspondence.", "evidence.", "works.")  # fmt: skip
 
 
@@ -121,6 +123,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
                 .get_content()
             )
 
+        texts = {name: RANDOM_TOKEN.sub("", text) for name, text in texts.items()}
         assert {name: match[0] for name, text in texts.items() if (match := FORBIDDEN.search(text))} == {}
         for path in (open_url, f"{vote}/sign", f"{vote}?details=1", f"/issues/{issue.id}"):
             assert all(line in texts[path] for line in ADDRESSEE["recipients"] + ADDRESSEE["cc"]), path
