@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import LazyMessage
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.dashboard import board_queries, filters, progress
 from portal.dashboard.filters import rank_by_attention
 from portal.dashboard.last_contact import NO_CONTACT, LastContact, Signer, get_last_contacts
@@ -34,6 +34,7 @@ from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.requests import overview
 from portal.signoffs.requests.signer_fields import list_status_details
+from portal.signoffs.rounds.earlier_signers import find_earlier_signatures
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.web.components.table_view import TableListing
@@ -57,6 +58,8 @@ class CompanyRow:
     has_unsigned_list: bool
     late_round: signoffs.RoundView | None = None
     """The supplement's round that the row describes, if the company was asked after issue."""
+    must_sign_again: bool = False
+    """Whether the company has yet to replace a signature that no longer counts."""
 
 
 def get_table_status(
@@ -100,19 +103,41 @@ def load_rows(
     unsigned = {}
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
         unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
+    outdated = _label_outdated_signatures(session, round_, page.rows, latest) if round_ else {}
     return listing.with_page(page), tuple(
         CompanyRow(
             line,
             contacts[member_id],
-            filters.ANSWER_LABELS[filters.get_answer(line, contacts[member_id])],
+            outdated.get(member_id) or filters.ANSWER_LABELS[filters.get_answer(line, contacts[member_id])],
             answers.get(member_id),
             added_at.get(member_id),
             submissions.get(member_id),
             member_id in unsigned,
             late_rounds.get(member_id),
+            member_id in outdated,
         )
         for member_id, line in zip(ids, page.rows, strict=True)
     )
+
+
+def _label_outdated_signatures(
+    session: Session,
+    view: signoffs.RoundView,
+    lines: Sequence[BoardRow],
+    latest: Mapping[str, signoffs.SignoffView],
+) -> dict[str, tuple[LazyMessage, str]]:
+    """Return the label and tone for each company whose signature a new round or a correction left behind."""
+    has_text_changed = find_earlier_signatures(session, view) | {
+        member_id: True
+        for member_id, answer in latest.items()
+        if answer.approves and answer.text != view.revision_digest
+    }
+    missing = {line.member_id for line in lines if line.is_missing and line.takes_part is not False}
+    return {
+        member_id: (msg("Signed the earlier text") if has_changed else msg("Signed before resending"), "wait")
+        for member_id, has_changed in has_text_changed.items()
+        if member_id in missing
+    }
 
 
 def load_all_companies(
