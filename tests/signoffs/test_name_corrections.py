@@ -63,6 +63,19 @@ def press_confirm(client, path):
     return client.post(form.action, data=dict(form.form_values()), follow_redirects=True).text
 
 
+def confirm_from_email(site, round_id):
+    """Follow the email's button in a new browser, enter the code and confirm."""
+    client, (link,) = site.app.test_client(), read_secrets(REQUEST)[0].values()
+
+    def submit(page, **fields):
+        form = lxml.html.fromstring(page.text).xpath("//form[contains(@action, '/resume')]")[0]
+        return client.post(form.action, data=dict(form.form_values()) | fields)
+
+    page = submit(client.get(f"{link}?next=/rounds/{round_id}/name"), do="resend")
+    path = submit(page, email_code=read_secrets("signoffs/code")[-1]["code"]).location
+    assert "Company name confirmed." in press_confirm(client, path)
+
+
 @pytest.mark.both_databases
 @pytest.mark.parametrize("stage", ["open", "paused", "approved"])
 def test_only_the_renamed_company_confirms_and_its_evidence_is_unchanged(scenario, stage):
@@ -147,10 +160,12 @@ def test_link_confirms_with_its_code_and_reveals_nothing_without_it(site, round_
     rename_company(site.scenario, 0, NEW)
     unsigned = read_link()
     assert OLD not in unsigned
+    assert "Confirm name" not in unsigned
     site.scenario.submissions.clear()
     site.scenario.sign(0, company_name="")
     assert (get_printed_name(site.scenario), read_link()) == (OLD, unsigned)
-    assert "Company name confirmed." in signer.confirm(press_confirm(signer.client, signer.path)).text
+    signer.confirm(signer.start(task="view"))
+    assert "Company name confirmed." in press_confirm(signer.client, f"/rounds/{round_id}/sign")
     assert (get_printed_name(site.scenario), read_link()) == (NEW, unsigned)
     rename_company(site.scenario, 0, OLD)
     assert "Company name confirmed." in press_confirm(signer.client, f"/rounds/{round_id}/sign")
@@ -164,9 +179,7 @@ def test_emailed_link_confirms_after_approval(site, round_id):
     site.scenario.carry(1, 2)
     rename_company(site.scenario, 0, NEW)
     assert {context["member"]["en"] for _, context in list_mail(REQUEST)} == {NEW}
-    signer = Signer(site)
-    (signer.path,) = read_secrets(REQUEST)[0].values()
-    signer.confirm(press_confirm(signer.client, signer.path))
+    confirm_from_email(site, round_id)
     assert get_printed_name(site.scenario) == NEW
 
 

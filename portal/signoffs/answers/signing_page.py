@@ -45,7 +45,6 @@ from portal.signoffs.requests.case import find_signed_supplement, get_case_stage
 from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds.case_queries import list_roll_names
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names
@@ -268,17 +267,7 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         digests=get_current_digests(view, None),
         is_open=view.accepts_answers(act.at),
         can_answer=view.accepts_answers(act.at) and not _joined_by_signing(session, view, line),
-        asks_name=view.accepts_names and _was_renamed(session, view, line),
     )
-
-
-def _was_renamed(session: Session, view: RoundView, current: RollLine) -> bool:
-    """Return True if the company was asked under another name. This reveals nothing about any answer."""
-    if "supplements" in view.frame:  # A signature may have been carried over from an earlier round.
-        asked = {name for key, name in list_roll_names(session, view.campaign_id) if key == current.member_id}
-        if asked - {*current.names.values(), current.legal_name}:
-            return True
-    return format_name(view, current) != format_name(view, get_roll_line(session, view.id, current.member_id))
 
 
 def _joined_by_signing(session: Session, view: RoundView, line: RollLine) -> bool:

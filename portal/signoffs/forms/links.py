@@ -33,7 +33,6 @@ class LinkTask(StrEnum):
     logo = "logo"
     comment = "comment"
     delegate = "delegate"
-    company = "company"
     view = "view"
 
 

@@ -36,7 +36,6 @@ from portal.signoffs.views.answers import (
     wants_to_edit,
 )
 from portal.signoffs.views.base import bp
-from portal.signoffs.views.company_names import confirm_name
 from portal.signoffs.views.works import respond_to_upload
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
@@ -114,8 +113,6 @@ def _continue_signed_in(link_view: LinkView, form: LinkForm) -> ResponseReturnVa
     act, round_id = current_actor(), link_view.round.id
     if form.task.data == LinkTask.comment:
         return comment(round_id)
-    if form.task.data == LinkTask.company:
-        return confirm_name(round_id)
     if form.task.data == LinkTask.works and form.file.data and form.validate():
         upload = WorksFileForm()
         return keep_answer(round_id, form) or respond_to_upload(
