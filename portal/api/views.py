@@ -125,6 +125,7 @@ def webhooks_() -> ResponseReturnValue:
         problems=form.problems,
         endpoints=db.read(webhooks.list_endpoints, current_actor()),
         disable=DisableWebhookForm(formdata=None).bind_to,
+        allows_private=current_settings().private_servers,
     ), form.status_code
 
 

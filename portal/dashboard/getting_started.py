@@ -17,7 +17,7 @@ from portal.signoffs import service as signoffs
 
 @dataclass(frozen=True)
 class SetupStep:
-    """A step of the checklist. ``note`` explains why an unfinished step is waiting."""
+    """A step of the checklist. ``note`` is shown beside it until it is done."""
 
     title: LazyMessage
     endpoint: str
@@ -53,7 +53,12 @@ def list_setup_steps(
             has_address or has_sent,
         ),
         *(() if has_mail_server is None else (mail_step,)),
-        SetupStep(msg("Send your first letter"), "sending.new", has_sent),
+        SetupStep(
+            msg("Send your first letter"),
+            "sending.new",
+            has_sent,
+            msg("You can first import and invite companies under “Members”. This is optional."),
+        ),
     )
     return () if all(step.is_done for step in steps) else steps
 

@@ -1,11 +1,14 @@
 """The API's public endpoints, error responses, documentation page and management pages."""
 
+from dataclasses import replace
+
 import pytest
 from flask import Flask
 
 from portal import db
 from portal.api.auth import tokens
 from portal.core.digest import digest_bytes
+from portal.web.installation import SETTINGS_KEY
 from tests.application.small_app import client_with_new_seat, submit
 from tests.correspondence.conftest import (
     PROJECTION,
@@ -101,6 +104,17 @@ def test_administrator_can_create_and_revoke_token_in_browser(
     assert anonymous.get("/api/v1/members", headers=headers).status_code == 401
     assert submit(admin, "/api/tokens", name="", days="30").status_code == 422
     assert submit(admin, "/api/tokens", name="x", days="999").status_code == 422
+
+
+def test_webhook_hint_follows_the_private_servers_setting(
+    app: Flask, issued: CorrespondenceFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    admin = client_with_new_seat(app, issued.staff)
+    assert "public URL" in admin.get("/api/webhooks").text
+    monkeypatch.setitem(
+        app.extensions, SETTINGS_KEY, replace(app.extensions[SETTINGS_KEY], private_servers=True)
+    )
+    assert "Enter a URL that starts with" in admin.get("/api/webhooks").text
 
 
 def test_administrator_can_register_and_manage_webhook_in_browser(

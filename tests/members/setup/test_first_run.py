@@ -54,11 +54,13 @@ def test_setup_page_creates_association_and_administrator_with_second_factor(sql
 
     second_factor = browser.post(path, **FIELDS)
     assert browser.where("/settings").startswith("/account/second-factor")
-    assert 'name="password"' not in browser.get(second_factor)
+    setup_page = browser.get(second_factor)
+    assert 'name="password"' not in setup_page
+    assert "Finish setup on this page." in setup_page
     assert browser.set_up_second_factor(second_factor) == "/"
 
     home = browser.get("/")
-    assert ">Send your first letter</a>" in home
+    assert ">Send your first letter</a> <small>You can first import and invite" in home
     assert ">Choose who countersigns</a>" not in home
     association = db.read(members.find_association, SYSTEM)
     assert (association.code, association.assurance) == ("JARA", Assurance.standard)
