@@ -20,9 +20,9 @@ from portal.lib.contacts.fields import (
     find_language,
     is_honorific,
 )
-from portal.lib.contacts.reader import count_failures, read_contacts
+from portal.lib.contacts.reader import ContactTable, count_failures, read_contacts
 from portal.lib.contacts.repair import has_legal_form
-from portal.lib.contacts.rows import ContactRow
+from portal.lib.contacts.rows import ContactRow, choose_address
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.table import ReadError, TooManyRowsError
 from portal.lib.tables.choices import ImportChoices
@@ -89,11 +89,14 @@ class ParsedSigners:
         return bool(self.problems or report.notices or report.questions or report.reported_skips)
 
 
-def read_signer_table(source: bytes | str, choices: ImportChoices | None = None) -> ParsedSigners:
+def read_signer_table(
+    source: bytes | str, choices: ImportChoices | None = None, *, has_preview: bool = False
+) -> ParsedSigners:
     """Read a file or pasted text. Raises `ReadError`.
 
     Without a header row, the company comes before the name, the address may be anywhere, and a company's name
-    may contain commas.
+    may contain commas. Several addresses in a row are an error, unless the caller *has_preview* to show
+    which one was chosen.
     """
     if isinstance(source, str) and not source.strip(" \t\r\n,;\u3000"):
         return ParsedSigners()
@@ -104,6 +107,7 @@ def read_signer_table(source: bytes | str, choices: ImportChoices | None = None)
         table = read_contacts(source, SIGNERS_SCHEMA, choices)
     except TooManyRowsError as cause:
         raise ReadError(TOO_MANY_SIGNERS) from cause
+    table = _choose_addresses(table) if has_preview else table
     rows = tuple(_iter_signers(table.rows or table.partial_rows))
     has_header = table.report.header_row >= 0
     if problems := table.problems or _check_names(rows, table.report):
@@ -118,6 +122,13 @@ def read_signer_table(source: bytes | str, choices: ImportChoices | None = None)
     notices = (*_check_column_order(signers, has_header=has_header), *_check_languages(table.rows))
     report = replace(report, notices=(*report.notices, *notices))
     return ParsedSigners(tuple(signers), tuple(errors), report, table.text, rows)
+
+
+def _choose_addresses(table: ContactTable) -> ContactTable:
+    chosen = [choose_address(row) for row in table.rows]
+    notices = (Notice("several-addresses", warning) for _, warning in chosen if warning)
+    report = replace(table.report, notices=(*table.report.notices, *notices))
+    return replace(table, rows=tuple(row for row, _ in chosen), report=report)
 
 
 def _iter_signers(rows: Iterable[ContactRow]) -> Iterator[Signer]:

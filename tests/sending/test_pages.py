@@ -177,6 +177,12 @@ def test_notices_for_pasted_signers_must_be_acknowledged_alongside_upload(site, 
     site.post(office.staff, path, **fields)
 
 
+def test_choice_between_two_addresses_is_shown_before_saving(site, office):
+    lines = "Asahi, Ito, info@asahi.example; ito@asahi.example"
+    page = site.post(office.staff, f"/drafts/{office.letter.id}/signers", 200, lines=lines).text
+    assert "Only Ito &lt;ito@asahi.example&gt; will be used." in page
+
+
 def test_letter_edited_after_review_must_be_reviewed_again(site, office):
     page = open_review(site)
     office.edit("keep", "raise")

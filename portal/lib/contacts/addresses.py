@@ -10,6 +10,8 @@ _PART: Final = r"[^\s<>()\[\],;:\"、，；|@]"
 ADDRESS: Final = re.compile(rf"(?i:mailto:)?(?<!{_PART})({_PART}{{1,320}}[@＠]{_PART}{{1,320}})")
 """Anything shaped like an address. The caller validates it."""
 _EMPTY_BRACKETS: Final = re.compile(r"<\s*>|\(\s*\)|\[\s*\]")
+_SLASH_BETWEEN: Final = re.compile(r"(@[\w.．-]+>?)\s*[/／・](?=[^@]+@)")
+_ENTRY: Final = re.compile(rf"(?:[\s,，]|& |or |and ){{0,9}}+([^;；、@]{{0,100}}?{ADDRESS.pattern}[>)\]]?)")
 
 
 def has_address(text: str) -> bool:
@@ -25,7 +27,7 @@ def extract_addresses(cell: str) -> tuple[list[str], str]:
     """
     if not has_address(cell):
         return [], ""
-    text = cell.translate(str.maketrans("＜＞（）", "<>()"))
+    text = _normalize_punctuation(cell)
     candidates = (unicodedata.normalize("NFKC", address).strip("'") for address in ADDRESS.findall(text))
     addresses = [re.sub(r"(?i)\?(subject|body)=.*", "", address).rstrip(".。") for address in candidates]
     remainder = ADDRESS.sub("", text)
@@ -33,3 +35,18 @@ def extract_addresses(cell: str) -> tuple[list[str], str]:
     if name and len(addresses) == 1 and not _EMPTY_BRACKETS.search(remainder):
         return [cell], ""
     return list(dict.fromkeys(addresses)), name
+
+
+def find_own_address(cell: str, name: str) -> tuple[str, str]:
+    """Return the address in *cell* that most resembles *name*, or else the first, and its display name."""
+    words = re.findall(r"\w{2,}", name.casefold())
+    entry = max(
+        (match[1] for match in _ENTRY.finditer(_normalize_punctuation(cell))),
+        key=lambda text: sum(len(word) for word in words if word in text.casefold().partition("@")[0]),
+    )
+    addresses, display_name = extract_addresses(entry)
+    return addresses[0], display_name
+
+
+def _normalize_punctuation(cell: str) -> str:
+    return _SLASH_BETWEEN.sub(r"\1; ", cell.translate(str.maketrans("＜＞（）＠", "<>()@")))

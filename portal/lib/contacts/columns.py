@@ -10,14 +10,18 @@ from typing import Final
 from portal.lib.contacts.addresses import ADDRESS, has_address
 from portal.lib.contacts.fields import NAME_FIELDS
 from portal.lib.contacts.phrases import Person, find_field, find_person
-from portal.lib.contacts.repair import has_legal_form
-from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
+from portal.lib.contacts.repair import has_job_title, has_legal_form
+from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher, normalize_header
 from portal.lib.tables.mapping import MIN_FIT_RATIO
 
 _MAX_PHRASE_LENGTH: Final = 200
 _NAME_KEYS: Final = frozenset(field.key for field in NAME_FIELDS)
 _READING: Final = re.compile(r"(?i)フリガナ|ふりがな|カナ|かな|ﾌﾘｶﾞﾅ|ｶﾅ|よみ|読み|ヨミ|kana|phonetic|yomi")
-_MEMBERSHIP: Final = re.compile(r"(?i)yes|no|y|n|true|false|full|associate|active|.{0,3}会員|はい|いいえ|\W")
+MEMBERSHIP: Final = re.compile(
+    r"(?i)yes|no|y|n|true|false|full|regular|associate|active|.{0,3}会員|はい|いいえ|\W"
+)
+_ACCESS_ROLE: Final = re.compile(r"(?i)manager( of seats)?|editor|owner|officer")
+"""Job titles that may also be roles in an application."""
 
 
 @dataclass(frozen=True, order=True)
@@ -74,8 +78,10 @@ class ContactMatcher(HeadingMatcher):
                 matches[position] = []  # "Name" is the company's. The reader guesses that, with a notice.
             elif best.key in _NAME_KEYS and best.exactness < Exactness.partial and _mostly(_is_name, values):
                 names.append(column)
-            elif best.key == company and all(map(_MEMBERSHIP.fullmatch, values)):
+            elif best.key == company and all(map(MEMBERSHIP.fullmatch, values)):
                 matches[position] = []
+            elif not matches[position] and _is_role_with_job_titles(headings[position], values):
+                matches[position] = [HeadingMatch(Exactness.weak, 0, "title")]
         if emails:
             selected = _choose_columns(names, emails, samples)
             matches = [
@@ -89,6 +95,13 @@ class ContactMatcher(HeadingMatcher):
 
 def _mostly(test: Callable[[str], bool], values: Sequence[str]) -> bool:
     return sum(map(test, values)) >= MIN_FIT_RATIO * len(values)
+
+
+def _is_role_with_job_titles(heading: str, values: Sequence[str]) -> bool:
+    return normalize_header(heading) in {"role", "roles", "jobrole", "contactrole", "役割"} and any(
+        has_job_title(text) and not _ACCESS_ROLE.fullmatch(text) and find_person(text) is not Person.signer
+        for text in values
+    )
 
 
 def _is_name(text: str) -> bool:

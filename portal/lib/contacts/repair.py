@@ -32,6 +32,9 @@ def fit_to_header(cells: Sequence[str], fields: Sequence[str | None], company: s
     column = fields.index("email")
     if len(cells) > len(fields) or not has_address(cells[column]):
         cells = _rejoin_suffixes(cells)
+    if set(fields[column + 1 :]) <= {"title"}:
+        while sum(map(has_address, cells[column : column + 2])) == 2:
+            cells[column : column + 2] = [", ".join(cells[column : column + 2])]
     excess = (_find_address(cells) or 0) - column
     # With other columns before the address, there is no telling which of them holds the comma.
     if excess > 0 and fields[0] == company and set(fields[1:column]) <= {"name"}:
@@ -111,6 +114,11 @@ def has_guessed_commas(typed: Sequence[str], repaired: Sequence[str]) -> bool:
 def has_legal_form(name: str) -> bool:
     """Return True if *name* is or contains a legal form."""
     return (name.endswith(".") and is_legal_form(name)) or get_base_key(name) != get_exact_key(name)
+
+
+def has_job_title(text: str) -> bool:
+    """Return True if *text* contains a common job title."""
+    return _JOB_TITLE.search(text) is not None
 
 
 def split_japanese_cells(text: str) -> list[str]:

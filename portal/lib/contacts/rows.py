@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.contacts.addresses import extract_addresses, has_address
+from portal.lib.contacts.addresses import extract_addresses, find_own_address, has_address
 from portal.lib.tables.reader import MappedTable
 from portal.lib.tables.values.text import (
     clean_text,
@@ -25,6 +25,8 @@ _HONORIFIC: Final = re.compile(
 )
 """A form of address that is not part of a name. People sign with academic titles, so those are kept."""
 _FAMILY_NAME_FIRST: Final = re.compile(r"[\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af\uff66-\uff9f]")
+_SEVERAL_ADDRESSES: Final = msg("Enter one email address on each line.")
+_BETWEEN_PEOPLE: Final = re.compile(r"[/／;；、]| (?:,|&|and) ")
 
 
 @dataclass(frozen=True)
@@ -53,7 +55,7 @@ def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool
         if len(addresses) == 1:
             email, name = addresses[0], name or display_name
         elif len(addresses) > 1:
-            problems.append(msg("Enter one email address on each line."))
+            problems.append(_SEVERAL_ADDRESSES)
         if line in too_long and has_header:
             problems.append(msg("This line has more cells than the list has columns."))
         elif line in too_long:
@@ -66,6 +68,22 @@ def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool
         name = _HONORIFIC.sub("", name)
         rows.append(ContactRow(line, {**values, "name": name, "email": email}, tuple(problems)))
     return tuple(rows)
+
+
+def choose_address(row: ContactRow) -> tuple[ContactRow, LazyMessage | None]:
+    """Reduce a row with several addresses to its first person. The caller must show the returned warning."""
+    if row.problems != (_SEVERAL_ADDRESSES,):
+        return row, None
+    name = _BETWEEN_PEOPLE.split(row.values["name"])[0].strip()
+    email, display_name = find_own_address(row.values["email"], name)
+    name = _HONORIFIC.sub("", name or display_name)
+    warning = msg(
+        "“%(text)s” has several email addresses. Only %(contact)s will be used. Check that this is the "
+        "right person and address.",
+        text=f"{row.values['name']} {row.values['email']}".strip(),
+        contact=f"{name} <{email}>" if name else email,
+    )
+    return ContactRow(row.line, {**row.values, "name": name, "email": email}, ()), warning
 
 
 def _parse_cell(key: str, text: str, above: str, problems: list[LazyMessage]) -> str:

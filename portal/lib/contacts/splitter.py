@@ -15,6 +15,7 @@ _COMMAS: Final = ",、，"
 _SEPARATORS: Final = ";,、，；|"
 _QUOTED: Final = r'"(?:[^"]|""){0,2000}"'
 _MULTILINE_CELL: Final = re.compile(rf"(?:^|(?<=[\t,;])) ?{_QUOTED}(?=[\t,;]|$)", re.MULTILINE)
+_ADDRESS_LINE: Final = re.compile(rf"(?:[^\t,;<@]*<)?{ADDRESS.pattern}>?[ ,;、/]*")
 _MARKDOWN_RULE: Final = re.compile(r"\|[-|: ]+")
 _MAX_LINE_LENGTH: Final = 20_000
 _LIST_MARKER: Final = re.compile(
@@ -36,10 +37,14 @@ def split_lines(text: str) -> Iterator[tuple[int, list[str], bool]]:
     """
     text = re.sub(r"\r\n?|[\u2028\u2029]", "\n", text.removeprefix("\ufeff"))
     number = 1
-    may_have_header = not has_address(text.lstrip().partition("\n")[0])
+    first_line = text.lstrip().partition("\n")[0].rstrip(", ")
+    may_have_header, header_commas = not has_address(first_line), first_line.count(",")
     for line in _strip_list_markers(_MULTILINE_CELL.sub(_protect_line_breaks, text).split("\n")):
         if line.strip() and not _MARKDOWN_RULE.fullmatch(line):
-            is_single_row = may_have_header and not (_MAIL_HEADER.match(line) or ">;" in line)
+            fills_columns = 1 < header_commas <= line.partition("<")[0].count(",")
+            is_single_row = may_have_header and (
+                fills_columns or not (_MAIL_HEADER.match(line) or ">;" in line)
+            )
             for entry in [line] if is_single_row else _split_recipients(line):
                 cells, by_comma = _split_line(entry.replace("\r", " "))
                 if any(cells):
@@ -61,8 +66,11 @@ def format_rows(rows: Iterable[tuple[int, Sequence[str]]], *, max_gap: int) -> s
 
 
 def _protect_line_breaks(match: re.Match[str]) -> str:
-    """Keep a quoted cell on one line, unless it holds an address: two stray quotes must not join people."""
-    return match[0] if ADDRESS.search(match[0]) else match[0].replace("\n", "\r")
+    """Keep a quoted cell on one line, unless it holds whole rows: two stray quotes must not join people."""
+    is_address_list = all(
+        _ADDRESS_LINE.fullmatch(line.strip()) for line in match[0].strip(' "\n').split("\n")
+    )
+    return match[0].replace("\n", "\r") if is_address_list or not has_address(match[0]) else match[0]
 
 
 def _strip_list_markers(lines: Sequence[str]) -> list[str]:

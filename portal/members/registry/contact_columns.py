@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.contacts import fields
-from portal.lib.contacts.addresses import extract_addresses, has_address
+from portal.lib.contacts.addresses import has_address
 from portal.lib.contacts.reader import ContactTable, read_contacts
-from portal.lib.contacts.rows import read_rows
+from portal.lib.contacts.rows import choose_address, read_rows
 from portal.lib.spreadsheets.table import Table
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.headings import normalize_header
@@ -66,7 +66,7 @@ def add_contact_columns(
         if key in keys
         and position not in fixed
         and keys[key] not in fixed.values()
-        and (layout.header_row >= 0 or any(source.grid.columns[position]))
+        and any(source.grid.columns[position])
     }
     if found.items() <= current.items():
         return table
@@ -91,18 +91,17 @@ def add_contact_columns(
     return replace(mapped, layout=replace(mapped.layout, guessed=layout.guessed, notices=notices))
 
 
-def iter_member_cells(table: MappedTable) -> Iterator[tuple[int, dict[str, str]]]:
-    """Yield each row's line and cells, with the contact's full name and bare address.
+def iter_member_cells(table: MappedTable) -> Iterator[tuple[int, dict[str, str], LazyMessage | None]]:
+    """Yield each row's line and cells, with the contact's full name and bare address, and any warning.
 
     A cell that the contacts reader cannot use is left as typed, for the registry to report or ignore.
     """
     columns = {key: table.cells[name] for key, name in _MEMBER_KEYS.items() if name in table.cells}
     links = {(index, key.removeprefix("contact_")): link for (index, key), link in table.links.items()}
     people = read_rows(replace(table, cells=columns, links=links), (), has_header=True)
-    for (line, texts), person in zip(table.iter_rows(), people, strict=True):
-        has_several_addresses = len(extract_addresses(person.values["email"])[0]) > 1
-        if not person.problems or (has_several_addresses and len(person.problems) == 1):
+    for (line, texts), (person, warning) in zip(table.iter_rows(), map(choose_address, people), strict=True):
+        if not person.problems:
             texts.update({_MEMBER_KEYS[key]: text for key, text in person.values.items() if text})
         if fields.is_honorific(texts.get("contact_title", "")):
             del texts["contact_title"]
-        yield line, texts
+        yield line, texts, warning

@@ -13,10 +13,13 @@ from babel import Locale
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, msg_plural, multilingual_message
 from portal.lib.company_names import get_base_key, get_exact_key
+from portal.lib.contacts.columns import MEMBERSHIP
+from portal.lib.contacts.fields import COMPANY_HEADINGS
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.table import ReadError, Table
 from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.headings import normalize_header
+from portal.lib.tables.mapping import sample_values
 from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import CellIssue, ImportReport, SkippedRow
 from portal.lib.tables.values.text import is_ditto, is_error_value, is_placeholder
@@ -106,7 +109,7 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
     unused: list[SkippedRow] = []
     seen: dict[tuple[str, str], int] = {}
     parsed = cells.ParsedRow()
-    for index, (line, texts) in enumerate(iter_member_cells(table)):
+    for index, (line, texts, address_warning) in enumerate(iter_member_cells(table)):
         if issue := table.row_errors.get(index):
             problems.append(
                 FieldError(f"line {line}" + (issue.column and f", column {issue.column}"), issue.message)
@@ -120,11 +123,15 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
             unused.append(SkippedRow(line, msg("Row with a number but no name"), texts["slug"]))
             continue
         parsed = cells.parse_row(texts, parsed.values, answers, detect_language=detect_language)
+        if address_warning:
+            warnings.append(CellIssue(line, table.heading("contact_email"), address_warning))
         row = parsed.build_member_row()
         first_line = seen.get(_get_name_identifier(row), 0)
         if not parsed.errors and first_line in valid and _is_colleague(row, valid[first_line][0]):
             reason = msg("A member has one contact. The one on line %(line)s is used.", line=first_line)
             unused.append(SkippedRow(line, reason, ", ".join(filter(None, texts.values()))))
+        elif line in valid:
+            problems.append(FieldError(f"line {line}", msg("Enter one email address on each line.")))
         elif errors := parsed.errors or dict(_find_duplicates(row, line, seen)):
             problems += [
                 FieldError(f"line {line}, column {_get_heading(table, key)}", message)
@@ -241,6 +248,9 @@ def read_members_table(data: bytes | str, choices: ImportChoices) -> MappedTable
         return table
     if table.missing and not (contacts and table.layout.header_row < 0):
         table = _find_name_column(source, table, choices)
+    if "name" not in choices.saved_columns and (heading := _find_company_heading(source, table)):
+        saved_columns = {heading: "name_en", **choices.saved_columns}
+        table = map_table(source, MEMBERS_SCHEMA, replace(choices, saved_columns=saved_columns))
     table = _skip_personal_columns(table, choices, contacts.report.fields if contacts else ())
     if contacts and contacts.report.header_row == table.layout.header_row:
         return add_contact_columns(source, table, contacts, choices)
@@ -249,6 +259,20 @@ def read_members_table(data: bytes | str, choices: ImportChoices) -> MappedTable
 
 def _has_header(source: Table, choices: ImportChoices) -> bool:
     return map_table(source, MEMBERS_SCHEMA, choices).layout.header_row >= 0
+
+
+def _find_company_heading(source: Table, table: MappedTable) -> str | None:
+    """Return the normalized heading of a column such as "Member" that names companies better than "Name"."""
+    if not has_heading(table, "name_en", ("name",)) or _are_company_names(table.cells["name_en"]):
+        return None
+    for position, heading in enumerate(map(normalize_header, table.layout.headings)):
+        if not table.layout.fields[position] and heading in map(normalize_header, (*COMPANY_HEADINGS, "org")):
+            values = sample_values(source.grid.columns[position][table.layout.header_row + 1 :])
+            # "Member" may also hold numbers, or a few types of membership.
+            names = {text for text in values if not (MEMBERSHIP.fullmatch(text) or text[-1].isdigit())}
+            if 2 * len(names) > len(values) or _are_company_names(values):
+                return heading
+    return None
 
 
 def _skip_personal_columns(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final
 
 from flask import current_app, request
@@ -106,7 +107,10 @@ class SignersForm(Form):
         is_carried = bool(source) and (is_adjusting or not text.strip())
         try:
             submitted = read_submitted_list(
-                source if is_carried else text, SIGNERS_SCHEMA, read_signer_table, keep_text=True
+                source if is_carried else text,
+                SIGNERS_SCHEMA,
+                partial(read_signer_table, has_preview=True),
+                keep_text=True,
             )
         except ReadError as error:
             read_errors = (FieldError("file" if self.file.data else "lines", error.sentence),)
@@ -150,7 +154,7 @@ class SignersForm(Form):
 def _read_beside_file(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, ...], tuple[Notice, ...]]:
     """Read text that comes with a file. The preview shows the file, so skipped people are errors here."""
     try:
-        parsed = read_signer_table(text)
+        parsed = read_signer_table(text, has_preview=True)
     except ReadError as error:
         return (), (FieldError("lines", error.sentence),), ()
     skipped = [row for row in parsed.report.skipped if has_address(row.text)]

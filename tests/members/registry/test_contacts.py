@@ -22,6 +22,9 @@ def get_contact(entry):
     ("text", "title"),
     [
         (SHEET, "Director"),
+        (f"Member,Name,Email,Role\nOtter,Ida Voss,{IDA},CEO", "CEO"),
+        (f"Name,Org,Email,Role\nIda Voss,Otter,{IDA},Manager", ""),
+        (f"Member,Name,Email,Role,Title\nOtter,Ida Voss,{IDA},Director,CEO", "CEO"),
         (f"Name\tStudio\tEmail\nIda Voss\tOtter\t{IDA}", ""),
         (f"英文社名,ご担当者,役職,メール\nOtter,Ida Voss様,部長,{IDA}", "部長"),
         (f"Company,First name,Last name,Email\nOtter,Ida,Voss,{IDA}", ""),
@@ -38,6 +41,12 @@ def test_contact_is_read_without_a_warning(convert, text, title):
         ("Otter", "Ida Voss", title, IDA)
     ]
     assert [*parsed.problems, *parsed.report.notices, *parsed.report.warnings] == []
+
+
+def test_second_company_on_a_line_does_not_replace_the_first():
+    parsed = read_members_csv(f"Otter Films, Ida Voss <{IDA}>; Wren Films, Bo Li <bo@wren.example>")
+    assert [row.contact_email for row in parsed.rows] == [IDA]
+    assert [problem.where for problem in parsed.problems] == ["line 1"]
 
 
 def test_empty_cells_without_a_header_shift_no_column():
@@ -75,5 +84,26 @@ def test_second_import_updates_the_member_without_mixing_people(database, text, 
 )
 def test_two_addresses_are_reported_and_the_name_is_kept(headings, name):
     parsed = read_members_csv(f'Company,{headings},Email\nOtter,{name},"{IDA}; bo@otter.example"')
-    assert get_contact(parsed.rows[0]) == ("Ida Voss", "", "")
+    assert get_contact(parsed.rows[0]) == ("Ida Voss", "", IDA)
     assert [warning.column for warning in parsed.report.warnings] == ["Email"]
+
+
+@pytest.mark.parametrize(
+    "cells",
+    [
+        *(f'Ida Voss,"bo@otter.example{mark}{IDA}"' for mark in (", ", "/", "／", "\n", "、", " or ")),
+        f"Ida Voss,{IDA}, bo@otter.example",
+        f"Ida Voss / Bo Li,{IDA}; bo@otter.example",
+        f",Ida Voss <{IDA}>; Bo Li <bo@otter.example>",
+    ],
+)
+def test_contact_gets_own_address_and_the_other_is_reported(cells):
+    parsed = read_members_csv(f"Company,Name,Email\nOtter,{cells}")
+    assert list(map(get_contact, parsed.rows)) == [("Ida Voss", "", IDA)]
+    (warning,) = parsed.report.warnings
+    assert "bo@otter.example" in warning.message.render("en")
+
+
+@pytest.mark.parametrize("rows", ["Otter,Yes", "Otter,M012", "Otter,Gold\nWren,Gold", "Otter Ltd,Ida Voss"])
+def test_name_is_the_company_if_member_holds_something_else(rows):
+    assert read_members_csv(f"Name,Member\n{rows}").rows[0].names["en"] == rows.partition(",")[0]
