@@ -160,7 +160,7 @@ class WorkClaim:
     reason: str | None
     is_doubtful: bool = False
     title_only_ids: frozenset[str] = frozenset()
-    """The claimants whose entries stay in the letter while the claim is open, as only a title links them."""
+    """The claimants that only a title links. Their entries stay in the letter, and they are not notified."""
 
     @property
     def omitted_ids(self) -> frozenset[str]:
@@ -201,7 +201,7 @@ class OwnClaim:
     ruled: bool
     is_doubtful: bool = False
     is_title_only: bool = False
-    """Whether the entry stays in the letter while the claim is open, as only a title links it."""
+    """Whether the member is in `WorkClaim.title_only_ids`, and so must not be shown the claim."""
 
     @property
     def needs_action(self) -> bool:

@@ -21,7 +21,7 @@ from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import WorkKind, WorkListing, WorkRow
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
-from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario, with_urls
 
 SALT = WorkRow("塩の道", kind=WorkKind.film, url="https://mist.example/salt/")
 
@@ -206,8 +206,9 @@ def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(data
     """This covers duplicate rows of the work, whether staff or the member itself decided the claim."""
     scenario = make_works_scenario()
     duplicate = replace(MIST, code="2", title_en="")
-    submission = scenario.submit_works(scenario.one, MIST, duplicate, ROCKET, SALT)
-    other_submission = scenario.submit_works(scenario.other, MIST, ROCKET)
+    mist, rocket = with_urls(MIST, ROCKET)
+    submission = scenario.submit_works(scenario.one, mist, duplicate, rocket, SALT)
+    other_submission = scenario.submit_works(scenario.other, mist, rocket)
     exhibit = add_exhibit(scenario, files, "動画", "https://x.example/1")
 
     def list_errors(numbers="1 2 3") -> list[str]:

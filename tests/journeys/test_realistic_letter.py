@@ -95,7 +95,7 @@ def build_companies(catalogue):
             theme = ("Comet", "Orchard", "Glacier", "Carnival", "Monsoon", "Quarry")[number]
             company.works = [{"title": f"{theme} {noun}"} for noun in ("Diaries", "Patrol", "Academy")]
     for company in companies[2:4]:
-        company.works.append({"title": SHARED_WORK})
+        company.works.append({"title": SHARED_WORK, "catalogue_url": "https://films.example/lanterns"})
     return companies
 
 
@@ -120,7 +120,7 @@ def expand(user, label):
 def upload_list(journey, user, company):
     path = journey.folder / "works.csv"
     with path.open("w", encoding="utf-8", newline="") as file:
-        writer = csv.DictWriter(file, company.works[0])
+        writer = csv.DictWriter(file, company.works[0] | company.works[-1])
         writer.writeheader()
         writer.writerows(company.works)
     user.find_field("Works list").set_input_files(path)

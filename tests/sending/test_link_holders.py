@@ -58,7 +58,15 @@ class Holder:
             works.replace_rows,
             self.act,
             **self.scope,
-            rows=[WorkRow(title, kind=WorkKind.film, published="2013") for title in titles],
+            rows=[
+                WorkRow(
+                    title,
+                    kind=WorkKind.film,
+                    published="2013",
+                    url=f"https://films.example/{title.split()[0]}",
+                )
+                for title in titles
+            ],
         )
         version = db.read(works.get_works_list, self.act, **self.scope).version
         return db.run(works.submit_list, self.act, **self.scope, consent="public", shown=version)

@@ -1,6 +1,6 @@
 """A test campaign with two participants, an invited member and an uninvited one, and helpers."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from portal import db
@@ -16,6 +16,11 @@ AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 MEMBER_ROLES = (Role.signatory, Role.manager, Role.contributor)
 MIST = WorkRow("霧の灯台守", title_en="Keeper of the Misty Light", kind=WorkKind.tv, published="2014-10")
 ROCKET = WorkRow("潮騒ロケット", kind=WorkKind.tv, published="2021")
+
+
+def with_urls(*rows: WorkRow) -> list[WorkRow]:
+    """Give each row a URL by its position, so that two lists share more than titles."""
+    return [replace(row, url=f"https://works.example/{number}") for number, row in enumerate(rows)]
 
 
 @dataclass(frozen=True)

@@ -81,5 +81,4 @@ def _has_shared_works(campaign_id: str) -> bool:
     """Return True if another member also lists a work of the user's company, not just the same title."""
     act = current_actor()
     may_read = act.member_id and act.may(Permission.claim_read)
-    claims = db.read(works.list_own_claims, act, **member_scope(act, campaign_id)) if may_read else ()
-    return any(not claim.is_title_only for claim in claims)
+    return bool(may_read and db.read(works.list_visible_claims, act, **member_scope(act, campaign_id)))

@@ -266,13 +266,11 @@ def _build_claim(shared: SharedWork, fingerprints: Sequence[str], history: Claim
         reason if resolution.ruled else None,
         shared.is_doubtful,
     )
-    is_confirmed = (ruling is not None and bool(ruling.owners)) or any(
-        answer is not None and answer.ours and not answer.is_different for answer in answers.values()
-    )
-    if claim.is_resolved or is_confirmed:
-        return claim
-    # Until a person says that it is one work, a matching title is a guess and must not remove an entry.
-    return replace(claim, title_only_ids=claim.claimant_ids - _find_identified_members(shared))
+    # A matching title is a guess. Only the member itself or staff can confirm it, never another member.
+    confirmed = {key for key, answer in answers.items() if answer and not answer.is_different}
+    if ruling is not None and ruling.owners:
+        confirmed |= ruling.among - ruling.separate
+    return replace(claim, title_only_ids=claim.claimant_ids - confirmed - _find_identified_members(shared))
 
 
 def _find_identified_members(shared: SharedWork) -> set[str]:

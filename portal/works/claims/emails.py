@@ -38,7 +38,7 @@ def _find_new_claims(session: Session, _act: Actor, *, submission_id: str) -> tu
     submission = session.get_one(Submission, submission_id)
     campaign_id, member_id = submission.campaign_id, submission.member_id
     derived = derive_member_claims(session, campaign_id, member_id)
-    claims = [claim for claim in derived.claims if member_id in claim.rows]
+    claims = [claim for claim in derived.claims if member_id in claim.rows.keys() - claim.title_only_ids]
     if not claims or derived.submission_ids[member_id] != submission_id:
         return campaign_id, {}  # A later submission sends its own emails.
     latest = get_latest_submissions_for(session, campaign_id, derived.submission_ids)
@@ -95,7 +95,10 @@ def _count_new_claims(
     previous_keys = filter_submitted_keys(session, session.scalar(previous), set(keys).union(*keys.values()))
     counts: Counter[str] = Counter()
     for claim in claims:
-        in_order = sorted(claim.rows, key=lambda key: (latest[key].submitted_at, latest[key].id))
+        in_order = sorted(
+            claim.rows.keys() - claim.title_only_ids,
+            key=lambda key: (latest[key].submitted_at, latest[key].id),
+        )
         position = in_order.index(submission.member_id)
         if position > 0 and claim.key not in previous_keys and not previous_keys.issuperset(keys[claim.key]):
             counts.update(

@@ -139,12 +139,24 @@ def settle_claims(
 # --- For members ---
 
 
+def list_visible_claims(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str
+) -> tuple[OwnClaim, ...]:
+    """Return the claims that a member may be shown and may answer.
+
+    A match on the title alone changes nothing in the letter, and would reveal what another member lists.
+    """
+    claims = list_own_claims(session, act, campaign_id=campaign_id, member_id=member_id)
+    return tuple(claim for claim in claims if not claim.is_title_only)
+
+
 def list_own_claims(
     session: Session, act: Actor, *, campaign_id: str, member_id: str
 ) -> tuple[OwnClaim, ...]:
     """Return the member's works that another member also lists, without revealing who.
 
-    Works that the member has disclaimed are included even if nobody else lists them any more.
+    Works that the member has disclaimed are included even if nobody else lists them any more. So are
+    title matches, which rehearsals and released programs answer. Pages must use `list_visible_claims`.
     """
     require_permission(act, Permission.claim_read, member_id=member_id)
     campaigns.get_participant(session, campaign_id, member_id)
@@ -165,7 +177,8 @@ def count_open_claims(session: Session, campaign_id: str, member_id: str | None 
     if member_id is None:
         return count_campaign_claims(session, campaign_id)
     claims = derive_member_claims(session, campaign_id, member_id).claims
-    return sum(_to_own_claim(claim, member_id).needs_action for claim in claims if member_id in claim.rows)
+    own = (_to_own_claim(claim, member_id) for claim in claims if member_id in claim.rows)
+    return sum(claim.needs_action and not claim.is_title_only for claim in own)
 
 
 def mark_joint(session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Iterable[str]) -> int:
@@ -317,7 +330,8 @@ def find_unowned_works(
         row.number: not claim.is_resolved
         for group, claim in zip(derived.shared, derived.claims, strict=True)
         for row in group.rows
-        if row.member_id == member_id and member_id not in claim.finding.owners | claim.finding.separate
+        if row.member_id == member_id
+        and member_id not in claim.finding.owners | claim.finding.separate | claim.title_only_ids
     }
     return unowned | dict.fromkeys(_find_disclaimed_rows(session, derived, member_id), False)
 

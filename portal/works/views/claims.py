@@ -60,7 +60,7 @@ def claims(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     if act.is_staff:
         return _render_staff_claims(act, campaign_id, SettleForm())
-    member_claims = db.read(service.list_own_claims, act, **member_scope(act, campaign_id))
+    member_claims = db.read(service.list_visible_claims, act, **member_scope(act, campaign_id))
     context = _paginate(sorted(member_claims, key=lambda item: not item.needs_action))
     return render_page("own_claims", act, campaign_id, **context, **_LABEL_CONTEXT)
 
@@ -83,7 +83,8 @@ def _paginate(items: Sequence[ItemT]) -> dict[str, Any]:
 def mark(campaign_id: str) -> ResponseReturnValue:
     """Mark all selected works as jointly owned, as different works, or as not belonging to the member."""
     act = current_actor()
-    arguments = {**member_scope(act, campaign_id), "keys": request.form.getlist("key")}
+    selected = _get_own_claims(act, campaign_id, request.form.getlist("key"))
+    arguments = {**member_scope(act, campaign_id), "keys": [item.key for item in selected]}
     if request.form.get("do") == "none":
         count = db.run(service.answer_claims, act, **arguments, answer=NOT_OURS)
         message = msg_plural(
@@ -108,7 +109,7 @@ def mark(campaign_id: str) -> ResponseReturnValue:
 def claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
     """Show a work that another member also lists, with the acting member's answer."""
     act = current_actor()
-    own_claim = _get_own_claim(act, campaign_id, claim_key)
+    [own_claim] = _get_own_claims(act, campaign_id, [claim_key])
     return _render_claim(
         act,
         campaign_id,
@@ -123,7 +124,7 @@ def claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
 def answer_claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
     """Save the member's interest in a work, or that it disclaims the work."""
     act, form = current_actor(), ClaimAnswerForm().prepare()
-    own_claim = _get_own_claim(act, campaign_id, claim_key)
+    [own_claim] = _get_own_claims(act, campaign_id, [claim_key])
     if not form.validate_on_submit():
         return _render_claim(act, campaign_id, own_claim, form, status=422)
     scope = member_scope(act, campaign_id)
@@ -134,12 +135,13 @@ def answer_claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
     return flash_and_redirect(msg("Answer saved."), ".claims", campaign_id=campaign_id)
 
 
-def _get_own_claim(act: Actor, campaign_id: str, claim_key: str) -> OwnClaim:
-    member_claims = db.read(service.list_own_claims, act, **member_scope(act, campaign_id))
-    own_claim = next((item for item in member_claims if item.key == claim_key), None)
-    if own_claim is None:
-        raise NotFound(msg("This work is no longer on another member’s list."))
-    return own_claim
+def _get_own_claims(act: Actor, campaign_id: str, keys: Sequence[str]) -> list[OwnClaim]:
+    """Return the claims with these keys. A key can be guessed, so a hidden claim looks like a missing one."""
+    member_claims = db.read(service.list_visible_claims, act, **member_scope(act, campaign_id))
+    by_key = {item.key: item for item in member_claims}
+    if not by_key.keys() >= set(keys):
+        raise NotFound(msg("This work needs no answer from your company."))
+    return [by_key[key] for key in keys]
 
 
 def _render_claim(

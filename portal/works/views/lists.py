@@ -65,7 +65,7 @@ def render_list_page(
         list=db.read(service.get_works_list, act, **scope),
         page=rows_page,
         table=table.with_page(TablePage(rows_page.rows, rows_page.page, rows_page.pages, rows_page.found)),
-        claims=db.read(service.list_own_claims, act, **scope),
+        claims=db.read(service.list_visible_claims, act, **scope),
         remarks=remarks,
         at_rows=row_remarks,
         chart=charts.build_kind_year_chart(db.read(stats.draft_works_stats, act, **scope)),

@@ -45,7 +45,11 @@ from portal.signoffs.requests import service as requests
 from portal.tasks import service as tasks
 from portal.works import service as works
 
-WORKS = "作品名,英題,種別,発表年\n星空ニュース劇場,Starlit News,テレビ,2003\n宙の天気図{n},Weather Map {n},テレビ,2012\n"
+WORKS = (
+    "作品名,英題,種別,発表年,URL\n"
+    "星空ニュース劇場,Starlit News,テレビ,2003,https://works.example/starlit-news\n"
+    "宙の天気図{n},Weather Map {n},テレビ,2012,\n"
+)
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
 _BASIS = members.AuthorityBasis(
     members.AuthorityKind.representative, "Representative director", date(2026, 11, 1)

@@ -133,6 +133,8 @@ def show_conflicting_claim(director: Director) -> None:
     db.run(invalid_rows.delete_invalid_rows, act, **scope, number=None, shown=version)
     db.run(works.replace_rows, act, **scope, rows=rows[:1])
     db.run(works.submit_list, act, **scope, consent="public")
+    # A match on the title alone is shown only to a member that has confirmed it.
+    db.run(works.mark_joint, act, **scope, keys=[db.read(works.list_own_claims, act, **scope)[0].key])
     claims = f"/campaigns/{campaign}/works/claims"
 
     def as_member(walker: Walker) -> None:

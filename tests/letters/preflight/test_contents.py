@@ -134,8 +134,7 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
 def test_closing_keeps_title_matches_and_warns_of_each_disputed_entry(installation, tmp_path):
     scenario = make_scenario(2)
     for index in range(2):
-        submit(scenario, index, *make_works("Contested", "Home"))
-    run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0)[:1])
+        submit(scenario, index, *make_works("Contested", url="https://films.example/1"), *make_works("Home"))
     open_round(scenario)
     scenario.sign(0)
     scenario.sign(1, consents={**CONSENTS, "listing": "withheld"})

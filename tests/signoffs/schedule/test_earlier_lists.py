@@ -442,8 +442,7 @@ def test_company_with_a_shared_work_is_told_and_its_short_list_has_no_search(sit
     db.run(works.submit_list, site.member(1), **other, consent="public")
     page = sign(open_link(site), works_titles="Moon")
     assert "may be left out" not in page.text
-    (claim,) = db.read(works.list_own_claims, site.member(1), **other)
-    db.run(works.mark_joint, site.member(1), **other, keys=[claim.key])
+    db.run(works.settle_claims, site.scenario.staff, campaign_id=other["campaign_id"], reason="Co-owned.")
     assert "may be left out" in page.open(page.path).text
     own_list = page.open(f"/campaigns/{site.scenario.campaign_id}/works").text
     assert "Moon" in own_list

@@ -235,7 +235,7 @@ def test_the_cost_of_a_members_claims_does_not_grow_with_other_works(database, m
 
     def measure(size):
         scenario = make_works_scenario()
-        our_works = [WorkRow(f"Ours {size} {n}") for n in range(3)]
+        our_works = [WorkRow(f"Ours {size} {n}", identifiers=doi(f"{size}-{n}")) for n in range(3)]
         other_works = [WorkRow(f"Theirs {size} {n}") for n in range(size * 10)]
         scenario.submit_works(scenario.other, *our_works, *other_works)
         for act in [add_member(scenario) for _ in range(size)]:

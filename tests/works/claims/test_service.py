@@ -21,7 +21,7 @@ from portal.works.submissions.service import key_hash
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
 from tests.support.scenarios.races import run_concurrently
-from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario, with_urls
 
 pytestmark = pytest.mark.both_databases
 
@@ -67,7 +67,7 @@ def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
         open_claims(scenario),
         open_claims(scenario, scenario.one),
         open_claims(scenario, scenario.asked),
-    ) == (1, 1, 0)
+    ) == (1, 0, 0)
     assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [
         MIST.title,
         ROCKET.title,
@@ -83,8 +83,8 @@ def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
         open_claims(scenario),
         open_claims(scenario, scenario.one),
         open_claims(scenario, scenario.other),
-    ) == (1, 0, 1)
-    assert len(schedule(scenario, scenario.one, scenario.other)) == 2
+    ) == (1, 0, 0)
+    assert len(schedule(scenario, scenario.one, scenario.other)) == 3
     db.run(
         works.mark_joint,
         scenario.other,
@@ -132,6 +132,8 @@ def test_title_match_stays_in_while_others_share_a_url(scenario):
     for act in (scenario.one, scenario.other):
         scenario.submit_works(act, WorkRow("Home", url="https://songs.example/home"))
     scenario.submit_works(scenario.asked, WorkRow("Home"))
+    answer_claims(scenario, scenario.one, ClaimAnswer(ours=True))
+    assert [open_claims(scenario, act) for act in (scenario.other, scenario.asked)] == [1, 0]
     rows = schedule(scenario, scenario.one, scenario.other, scenario.asked)
     assert [row.owners for row in rows] == [(scenario.asked.member_id,)]
 
@@ -146,7 +148,9 @@ def test_further_list_with_the_same_work_asks_only_its_own_member(scenario):
             ),
             act,
         )
-        works.notify_new_claims(scenario.staff, {"submission_id": scenario.submit_works(act, MIST).id})
+        works.notify_new_claims(
+            scenario.staff, {"submission_id": scenario.submit_works(act, *with_urls(MIST)).id}
+        )
     recipients = Counter(to for to, _, _ in db.read(list_messages, scenario.staff))
     assert list(recipients.values()) == [1, 1, 1]
 
@@ -222,9 +226,8 @@ def test_schedule_omits_filler_numbers(scenario):
 
 
 def test_schedule_names_only_signatories_as_owners(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ALSO_MIST)
-    answer_claims(scenario, scenario.other, ClaimAnswer(ours=True))
+    scenario.submit_works(scenario.one, *with_urls(MIST))
+    scenario.submit_works(scenario.other, *with_urls(ALSO_MIST))
     assert schedule(scenario, scenario.one) == ()  # A non-signatory also claims the work.
     assert (
         len(
@@ -269,7 +272,7 @@ def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
     scenario.submit_works(third, MIST)
     assert open_claims(scenario) == 1
-    assert schedule(scenario, scenario.one, scenario.other, third) == ()
+    assert [row.owners for row in schedule(scenario, scenario.one, third)] == [(third.member_id,)]
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="All three.")
     assert schedule(scenario, scenario.one, scenario.other, third)[0].owners == (
         scenario.one.member_id,
@@ -409,7 +412,7 @@ def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
 def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
     acts = (scenario.one, scenario.other, scenario.asked)
-    submission_ids = {act.member_id: scenario.submit_works(act, MIST).id for act in acts}
+    submission_ids = {act.member_id: scenario.submit_works(act, *with_urls(MIST)).id for act in acts}
 
     def count_unsettled(*signers):
         ids = {act.member_id: submission_ids[act.member_id] for act in signers}
@@ -653,9 +656,9 @@ def test_new_claims_are_emailed_once_without_naming_other_member(scenario):
             works.notify_new_claims(scenario.staff, json.loads(payload))
         return [(to, count) for to, count, _ in db.read(list_messages, scenario.staff)]
 
-    scenario.submit_works(scenario.one, MIST, ROCKET, *SEASONS)
+    scenario.submit_works(scenario.one, *with_urls(MIST, ROCKET, *SEASONS))
     assert run_jobs() == []
-    second = scenario.submit_works(scenario.other, ALSO_MIST, ROCKET, WorkRow("Salt"))
+    second = scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET), WorkRow("Salt"))
     assert sorted(run_jobs()) == sorted([(first_email, 2), (second_email, 2)])
     for _to, _count, context in db.read(list_messages, scenario.staff):
         for hidden in ("Salt", MIST.title, scenario.one.member_id, scenario.other.member_id):
@@ -663,7 +666,7 @@ def test_new_claims_are_emailed_once_without_naming_other_member(scenario):
     scope = scenario.scope(scenario.other)
     db.run(works.return_submission, scenario.staff, **scope, submission_id=second.id, reason="Look again.")
     db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), scenario.staff)
-    scenario.submit_works(scenario.other, ALSO_MIST, ROCKET)
+    scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET))
     assert run_jobs() == []  # no new claims
     for seasons in (SEASONS[:1], SEASONS):  # each season is new, although they share a title
         latest = scenario.list(scenario.other).submission
@@ -671,7 +674,7 @@ def test_new_claims_are_emailed_once_without_naming_other_member(scenario):
             works.return_submission, scenario.staff, **scope, submission_id=latest.id, reason="Look again."
         )
         db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), scenario.staff)
-        scenario.submit_works(scenario.other, ALSO_MIST, ROCKET, *seasons)
+        scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET, *seasons))
         assert sorted(run_jobs()) == sorted([(first_email, 1), (second_email, 1)])
 
 
@@ -691,8 +694,8 @@ CANARY = replace(
 @pytest.mark.integration
 def test_claim_pages_reveal_nothing_about_the_other_member(app):
     scenario = make_works_scenario()
-    scenario.submit_works(scenario.one, replace(MIST, title_en=""), ROCKET)
-    scenario.submit_works(scenario.other, CANARY)
+    scenario.submit_works(scenario.one, *with_urls(replace(MIST, title_en=""), ROCKET))
+    scenario.submit_works(scenario.other, *with_urls(CANARY))
     member_client, other, staff = (
         client_with_new_seat(app, act) for act in (scenario.one, scenario.other, scenario.staff)
     )
@@ -743,8 +746,8 @@ def test_claim_pages_reveal_nothing_about_the_other_member(app):
 
 def test_claims_can_be_answered_in_bulk(app):
     scenario = make_works_scenario()
-    scenario.submit_works(scenario.one, MIST, ROCKET)
-    scenario.submit_works(scenario.other, ALSO_MIST, ROCKET)
+    scenario.submit_works(scenario.one, *with_urls(MIST, ROCKET))
+    scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET))
     claims = f"/campaigns/{scenario.campaign_id}/works/claims"
     for act, action, remaining in ((scenario.one, "joint", 1), (scenario.other, "none", 0)):
         client = client_with_new_seat(app, act)
@@ -755,6 +758,30 @@ def test_claims_can_be_answered_in_bulk(app):
     assert [row.owners for row in schedule(scenario, scenario.one, scenario.other)] == [
         (scenario.one.member_id,)
     ] * 2
+
+
+def test_members_learn_of_a_title_match_only_when_staff_assign_ownership(app):
+    scenario = make_works_scenario()
+    client = client_with_new_seat(app, scenario.one)
+    own = scenario.submit_works(scenario.one, MIST)
+    withheld = scenario.submit_works(scenario.other, MIST, consent="withheld")
+    works.notify_new_claims(scenario.staff, {"submission_id": withheld.id})
+    assert db.read(list_messages, scenario.staff) == []
+    assert (open_claims(scenario), open_claims(scenario, scenario.one)) == (1, 0)
+    assert not db.fetch(works.find_unowned_works, scenario.campaign_id, own.member_id, own.id)
+    home = f"/campaigns/{scenario.campaign_id}/works"
+    key = claims_by_title(scenario, scenario.one)[MIST.title].key
+    assert "another member" not in client.get(home).text
+    assert client.get(f"{home}/claims/{key}").status_code == 404
+    for action in ("mark", f"{key}/answer"):
+        assert submit(client, f"{home}/claims/{action}", on=home, key=key, whose="joint").status_code == 404
+    assert "Not asked: only the title" in client_with_new_seat(app, scenario.staff).get(f"{home}/claims").text
+    ruling = {"campaign_id": scenario.campaign_id, "keys": [key], "reason": "The credits."}
+    for days, different in enumerate((True, False)):
+        assert key not in client.get(f"{home}/claims").text
+        staff = replace(scenario.staff, at=AT + timedelta(days=days))
+        db.run(works.settle_claims, staff, **ruling, different=different)
+    assert key in client.get(f"{home}/claims").text
 
 
 @pytest.mark.shared("catalogue")
@@ -801,5 +828,5 @@ def test_work_with_another_type_or_year_is_listed_separately_until_answered(scen
     film = WorkRow("Low Tide", kind=WorkKind.film, published="2013", creators=("Ida Voss",))
     scenario.submit_works(scenario.one, film)
     scenario.submit_works(scenario.other, replace(film, **changes), consent="withheld")
-    assert (open_claims(scenario), open_claims(scenario, scenario.one)) == (1, 1)
+    assert (open_claims(scenario), open_claims(scenario, scenario.one)) == (1, 0)
     assert [len(row.owners) for row in schedule(scenario, scenario.one, scenario.other)] == [1, 1]
