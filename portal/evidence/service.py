@@ -13,9 +13,11 @@ from sqlalchemy.orm import Session
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import is_hidden_from
+from portal.campaigns.secrets import find_secrets
 from portal.campaigns.sharing import (
     hide,
     hide_if_secret,
+    is_hidden,
     is_withheld,
     list_strings,
     unhide,
@@ -247,6 +249,10 @@ def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, publi
     shown, exhibits = set(list_strings(public)), load_exhibits(session, campaign_id)
     offered = {view.number for view in exhibits if view.offered_by}
     unhide(session, campaign_id, public)
+    carried = {exhibit["number"] for exhibit in frozen} - offered
+    for view in exhibits:
+        if view.number in carried:
+            _unhide_if_no_longer_secret(session, view)
     for exhibit in (one for one in (*frozen, *map(vars, exhibits)) if one["number"] not in offered):
         omitted = {key: text for key, text in map_exhibit_texts(exhibit).items() if key not in shown}
         hidden = [
@@ -258,6 +264,20 @@ def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, publi
             continue
         if omitted and exhibit in frozen and not exhibit.get("addressee_only"):
             hide(session, campaign_id, next(iter(omitted)))
+
+
+def _unhide_if_no_longer_secret(session: Session, view: ExhibitView) -> None:
+    """Cover what no public edition prints: a file name, or an exhibit that is for the recipient only.
+
+    If staff have shared any of the exhibit's texts, what is still hidden is their choice.
+    """
+    texts = map_exhibit_texts(vars(view))
+    if is_hidden(session, view.campaign_id, list(texts)) and not any(
+        find_secrets(session, view.campaign_id, text, is_exhibit=True)
+        or was_exhibit_text_kept(session, view.campaign_id, text)
+        for text in texts.values()
+    ):
+        unhide(session, view.campaign_id, list(texts))
 
 
 def remove_exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView:

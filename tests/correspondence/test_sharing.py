@@ -431,6 +431,27 @@ def test_exhibits_are_hidden_alike_for_unnamed_and_silent_companies(tmp_path, da
         assert shown[-1].title["en"] == "A film by Company 0, Inc."
 
 
+@pytest.mark.integration
+def test_follow_up_restores_the_exhibits_that_no_longer_have_a_secret(tmp_path, database):
+    with small_app(tmp_path, database) as app:
+        case = Campaign(app)
+        for n in (1, 2):
+            case.add_exhibit(f"Film {n}", file_name=f"Company {n}, Inc. clip.txt")
+            case.add_exhibit(f"Film by Company {n}, Inc.", addressee_only=True)
+
+        def issue_and_list_shown():
+            case.issue()
+            shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
+            return [view.title["en"] for view in shown if view.title["en"].startswith("Film")]
+
+        case.vote()
+        assert issue_and_list_shown() == []
+        case.draft_follow_up("We write again.")
+        case.vote()
+        case.scenario.sign(2)
+        assert issue_and_list_shown() == ["Film 2", "Film by Company 2, Inc."]
+
+
 def test_sealing_does_not_hide_exhibits_that_staff_shared(tmp_path, database):
     with small_app(tmp_path, database) as app:
         case = Campaign(app)

@@ -55,7 +55,7 @@ class Campaign:
         scenario.letter_id = letter.id
         self.add_sentence(sentence)
 
-    def add_exhibit(self, title):
+    def add_exhibit(self, title, file_name="clip.txt", **options):
         db.run(
             evidence.add_exhibit,
             self.staff,
@@ -63,9 +63,10 @@ class Campaign:
             title={"en": title, "ja": title},
             captured_at=self.staff.at - timedelta(days=1),
             data=title.encode(),
-            file_name="clip.txt",
+            file_name=file_name,
             url=f"https://video.example/{len(title)}",
             files=self.installation.files,
+            **options,
         )
 
     def open(self, rule="2"):
