@@ -130,7 +130,7 @@ def _add_other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor],
         scope = {"campaign_id": early, "member_id": act.member_id}
         db.run(campaigns.answer_invitation, act, **scope, join=True)
         for number in range(2):
-            data = (WORKS + "塩の道,Salt Road,映画,2013\n").format(n=number).encode()
+            data = (WORKS + "塩の道,Salt Road,映画,2013,\n").format(n=number).encode()
             upload = db.run(
                 works.save_upload,
                 act,
@@ -148,7 +148,7 @@ def _add_other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor],
 def _upload_invalid_rows(actor: Actor, campaign_id: str) -> None:
     scope = {"campaign_id": campaign_id, "member_id": actor.member_id}
     db.run(campaigns.answer_invitation, actor, **scope, join=True)
-    data = (WORKS.format(n=1) + ",,映画,2001\n").encode()
+    data = (WORKS.format(n=1) + ",,映画,2001,\n").encode()
     upload = db.run(
         works.save_upload,
         actor,
