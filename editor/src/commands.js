@@ -4,7 +4,7 @@ import { redo, undo } from "prosemirror-history";
 import { inputRules, undoInputRule, wrappingInputRule } from "prosemirror-inputrules";
 import { keymap } from "prosemirror-keymap";
 import { liftListItem, sinkListItem, splitListItem, wrapInList } from "prosemirror-schema-list";
-import { Selection } from "prosemirror-state";
+import { Selection, TextSelection } from "prosemirror-state";
 import { goToNextCell } from "prosemirror-tables";
 import { BULLET, DEMAND, MAX_LIST_DEPTH, schema } from "./schema.js";
 
@@ -129,6 +129,21 @@ function enterInFixedLine(state, dispatch) {
   return (isOnlyBlock || type === nodes.legend || type === nodes.reference) && insertLineBreak(state, dispatch);
 }
 
+/** Move or extend the selection to the start (-1) or end (1) of the letter's current part, such as the body. */
+function goToEdgeOfPart(direction, { extend = false } = {}) {
+  return (state, dispatch) => {
+    const { $anchor, $head } = state.selection;
+    if (state.doc.type !== nodes.letter) return false;
+    let $inside = $head;
+    state.doc.forEach((node, offset) => { // After Select All, the caret is in no part.
+      if (!$head.depth && node.type === nodes.body) $inside = state.doc.resolve(offset + 1);
+    });
+    const edge = Selection.near(state.doc.resolve(direction > 0 ? $inside.end(1) : $inside.start(1)), -direction);
+    dispatch?.(state.tr.setSelection(extend ? TextSelection.between($anchor, edge.$head) : edge).scrollIntoView());
+    return true;
+  };
+}
+
 export const toggleBold = toggleMark(marks.bold, null, { removeWhenPresent: false });
 export const toggleItalic = toggleMark(marks.italic, null, { removeWhenPresent: false });
 
@@ -151,5 +166,9 @@ export function createKeyPlugins(shortcuts) {
     Tab: goToNextCell(1),
     "Shift-Tab": goToNextCell(-1),
   };
+  for (const [key, direction] of [["Mod-Home", -1], ["Mod-End", 1], ["Cmd-ArrowUp", -1], ["Cmd-ArrowDown", 1]]) {
+    keys[key] = goToEdgeOfPart(direction);
+    keys[`Shift-${key}`] = goToEdgeOfPart(direction, { extend: true });
+  }
   return [inputRules({ rules }), keymap(keys), keymap(baseKeymap)];
 }

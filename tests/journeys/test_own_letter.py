@@ -233,7 +233,19 @@ def check_lists_and_replacing_everything(sakura):
     keyboard.press("Control+a")
     keyboard.press("Backspace")
     place_cursor(editor.locator(".editor-subject"))
-    keyboard.type("Fees\nDear Sir,\nFirst.\n1. One\nSub")
+    keyboard.type("Fees\nDear Sir,\nOld")
+    for keys, text in (  # None of these leaves the body.
+        ("ControlOrMeta+Shift+Home", "r"),
+        ("ControlOrMeta+Home", "i"),
+        ("ControlOrMeta+End", "s"),
+        ("Meta+ArrowUp", "F"),
+        ("Meta+ArrowDown", "t"),
+    ):
+        keyboard.press(keys)
+        keyboard.type(text)
+    keyboard.press("ControlOrMeta+a")
+    keyboard.press("ControlOrMeta+End")
+    keyboard.type(".\n1. One\nSub")
     press(sakura, "Indent")
     keyboard.type("\n\n\nReply")
     press(sakura, "Demands")
