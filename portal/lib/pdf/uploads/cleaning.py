@@ -158,7 +158,9 @@ def _clean_objects(pdf: Any, kept: set[tuple[int, int]]) -> None:
 
 def _strip_jpeg_metadata(pdf: Any, image: Any) -> None:
     """Remove EXIF, XMP, comments and anything after the image, without recompressing it."""
-    data = Stream(pdf, image.read_raw_bytes(), Filter=as_list(image.Filter)[:-1]).read_bytes()
+    data = image.read_raw_bytes()
+    if outer_filters := as_list(image.Filter)[:-1]:  # A new stream stays in memory as long as the document.
+        data = Stream(pdf, data, Filter=outer_filters).read_bytes()
     segments, start = [data[:2]], 2
     while re.match(rb"\xff[^\xda\xff]", data[start : start + 2]):  # DA starts the compressed data.
         end = start + 2 + int.from_bytes(data[start + 2 : start + 4])

@@ -42,8 +42,10 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
         changed = cleaning.find_undrawn_comments(pdf)
         cleaned = cleaning.clean_document(pdf)
         descriptions = cleaning.list_descriptions(pdf)
+    del pdf  # Closing it does not free the rewritten images.
     texts, hidden = [], []
-    for number, (before, after) in enumerate(zip(original, rendering.open_document(cleaned), strict=True), 1):
+    result, paper = rendering.open_document(cleaned), _identify_paper(original)
+    for number, (before, after) in enumerate(zip(original, result, strict=True), 1):
         with closing(before), closing(after):
             if rendering.looks_different(before, after):
                 changed.add(number)
@@ -52,6 +54,8 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
                 hidden.append((number, " … ".join(passages)))
         if sum(len(text) for page in (*texts, descriptions) for text in page) > max_characters:
             return {"error": "text"}
+    original.close()  # Each document has cached a copy of its file by now.
+    result.close()
     check_appendable(cleaned)
     return {
         "files": [cleaned],
@@ -60,7 +64,7 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
         "hidden_text": hidden,
         "had_signature": had_signature,
         "unprinted": select_unprinted(descriptions, texts),
-        "paper": _identify_paper(original),
+        "paper": paper,
     }
 
 
