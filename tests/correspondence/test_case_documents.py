@@ -262,10 +262,13 @@ def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued
     assert "set out the matter as follows.\n“Old.”\n\nOur request" in draft
 
 
-def test_finished_pdf_is_neither_quoted_nor_reused_in_a_follow_up(issued):
+def test_finished_pdf_is_not_quoted_reused_or_cited_by_date(issued):
     letter = {**issued.letter.editions[0].projection, "pdf": {"file": "sha256:0", "size": 1, "pages": 1}}
     case = documents.EscalationCase(letter, issued.get_addenda(), ())
-    assert documents.build_follow_up_letter(case, LATE).pdf is None
+    follow_up = documents.build_follow_up_letter(case, LATE)
+    assert follow_up.pdf is None
+    assert f"(verification number {letter['reference']})." in render(follow_up)
+    assert f"Letter {letter['reference']} (public edition)" in render(documents.build_regulator_letter(case))
     assert quote_complaint(letter) == []
 
 

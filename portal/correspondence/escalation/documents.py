@@ -153,7 +153,11 @@ def build_regulator_letter(case: EscalationCase) -> Document:
     ]
     enclosures = []
     for letter in case.letters or [case]:
-        enclosures.append(msg("Letter %(reference)s of %(day)s (public edition)", **letter.placeholders))
+        enclosures.append(
+            msg("Letter %(reference)s (public edition)", **letter.placeholders)
+            if "pdf" in letter.letter
+            else msg("Letter %(reference)s of %(day)s (public edition)", **letter.placeholders)
+        )
         enclosures += [
             msg("Supplement %(reference)s (public edition)", reference=reference)
             for reference in letter.sequel.active_supplements
@@ -316,7 +320,15 @@ def _iter_reused_opening(case: EscalationCase, original: Document, language: str
 
 
 def _iter_introduction(case: EscalationCase, deadline: date) -> Iterator[LazyMessage]:
-    yield msg("We write further to our letter %(reference)s of %(day)s.", **case.placeholders)
+    yield (
+        # A finished PDF prints its own date and number, which may differ from the record's.
+        msg(
+            "We write further to our letter “%(subject)s” (verification number %(reference)s).",
+            **case.placeholders,
+        )
+        if "pdf" in case.letter
+        else msg("We write further to our letter %(reference)s of %(day)s.", **case.placeholders)
+    )
     events = case.chronology.external_events if case.chronology else []
     responses = [(event.at, event.issue) for event in events if event.kind == "response" and event.issue]
     if responses:

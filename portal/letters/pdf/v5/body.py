@@ -52,6 +52,10 @@ _LABELS: Final = {
         "en": "Supplement to the {document} {reference} of {date}",
         "ja": "{date}付け書面（{reference}）の追補",
     },
+    "supplement_registered": {  # A finished PDF may bear another date.
+        "en": "Supplement to the {document} {reference}, registered on {date}",
+        "ja": "{date}登録の書面（{reference}）の追補",
+    },
     "supplement_issuers": {
         "en": "That {document} was issued jointly with: {names}",
         "ja": "同書面の共同発出者：{names}",
@@ -226,7 +230,8 @@ def _layout_supplement_preamble(letter: LayoutContext, language: str) -> Iterato
     original, joining = letter.record["supplements"], letter.record["signatories"]["total"]
     day = format_date(letter, date.fromisoformat(original["date"]), language)
     noun = letter.noun if letter.layout >= 7 else "letter"
-    title = _label("supplement", language, document=noun, reference=original["reference"], date=day)
+    title_key = "supplement_registered" if letter.uploaded_pages else "supplement"
+    title = _label(title_key, language, document=noun, reference=original["reference"], date=day)
     yield build_paragraph(title, language, style=get_serif_family(language, bold=True), after=2)
     if issuers := original.get("issuers"):  # They do not sign a supplement, so its letterhead omits them.
         separator = "、" if language == "ja" else "; "
