@@ -346,13 +346,23 @@ def _check_marks(
 
 
 def render_preview(
-    act: Actor, *, letter_id: str, signers: Sequence[Signer], rule: Rule, house: Installation
+    act: Actor,
+    *,
+    letter_id: str,
+    signers: Sequence[Signer],
+    rule: Rule,
+    house: Installation,
+    with_cover: bool = True,
 ) -> bytes:
     """Render the addressee edition of an unsent letter as a draft PDF, with only its joint issuers."""
     record = db.read(_build_preview_record, act, letter_id=letter_id, signers=signers, rule=rule, house=house)
     projection, schedule = editions.project_record(record, records.EditionKind.addressee, [])
     return render_letter_pdf(
-        projection, schedule, images.load_record_images(projection, house.files.get), house.files.get
+        projection,
+        schedule,
+        images.load_record_images(projection, house.files.get),
+        house.files.get,
+        with_cover=with_cover,
     )
 
 

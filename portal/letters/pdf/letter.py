@@ -11,9 +11,10 @@ from datetime import UTC, datetime, time
 from typing import Any
 
 from portal.core.digest import canonical_json, digest_bytes
+from portal.core.i18n.messages import msg
 from portal.letters.pdf.approval import ApprovalDetails, layout_approval
 from portal.letters.pdf.labels import label
-from portal.letters.pdf.page_template import LayoutContext, PageDecorator
+from portal.letters.pdf.page_template import LayoutContext, PageDecorator, build_heading, build_paragraph
 from portal.letters.pdf.v3.annexes import layout_exhibits, layout_schedule
 from portal.letters.pdf.v3.body import layout_letter_body, layout_translations
 from portal.letters.pdf.v3.signatories import layout_countersignatures, layout_signatories
@@ -37,6 +38,8 @@ def render_letter_pdf(
     schedule_csv: bytes,
     pictures: Iterable[PdfImage] = (),
     get_file: Callable[[str], bytes] | None = None,
+    *,
+    with_cover: bool = True,
 ) -> bytes:
     """Render the unsealed PDF of one edition. A typed letter is a PDF/A-3.
 
@@ -44,7 +47,8 @@ def render_letter_pdf(
     ``schedule.<edition>.csv`` (ignored if the record has no schedule).
     Both are embedded unchanged, the record in canonical form. Of *pictures*, only those that the
     record refers to (`portal.letters.record.images`) are used. If the letter is a finished PDF, *get_file*
-    returns it by its digest, and the result starts with its bytes.
+    returns it by its digest, and the result starts with its bytes. Its pages cannot be marked, so a draft
+    opens with a cover sheet, unless *with_cover* is false.
 
     Raise `portal.lib.pdf.text.characters.MissingGlyphError` or `UnprintableTextError` for text that cannot
     be printed; both are `ValueError` subclasses that name the string. Raise `ValueError` for an unsupported
@@ -57,7 +61,7 @@ def render_letter_pdf(
         canvas = _draw_letter(letter, schedule_csv)
         for attachment in _build_attachments(letter, schedule_csv):
             canvas.attach(attachment)
-        return _finish(letter, canvas, get_file)
+        return _finish(letter, canvas, get_file, with_cover=with_cover)
 
 
 def check_letter_layout(projection: Mapping[str, Any], schedule_csv: bytes) -> None:
@@ -102,14 +106,39 @@ def render_text_pdf(
         return _finish(letter, canvas, get_file)
 
 
-def _finish(letter: LayoutContext, canvas: PdfCanvas, get_file: Callable[[str], bytes] | None) -> bytes:
+def _finish(
+    letter: LayoutContext,
+    canvas: PdfCanvas,
+    get_file: Callable[[str], bytes] | None,
+    *,
+    with_cover: bool = True,
+) -> bytes:
     """Return the canvas's PDF, appended to the letter's finished PDF if it has one."""
     if "pdf" not in letter.record:
         return canvas.finish()
     digest = letter.record["pdf"]["file"]
     if get_file is None or digest_bytes(approved := get_file(digest)) != digest:
         raise ValueError(f"the approved PDF {digest} is missing")
-    return append_pages(approved, canvas.finish())
+    if has_cover := with_cover and bool(letter.draft):
+        _draw_draft_cover(letter, canvas)
+    return append_pages(approved, canvas.finish(), has_cover=has_cover)
+
+
+def _draw_draft_cover(letter: LayoutContext, canvas: PdfCanvas) -> None:
+    """Add an unnumbered page which says that the unmarked pages of a finished PDF are a draft."""
+    language = letter.label_languages[0]
+    notice = msg("This copy is for review only. The document starts on the next page.")
+    blocks = (
+        build_heading(msg("Draft copy").render(language), language, after=12),
+        build_paragraph(letter.record["subject"][letter.main_language], letter.main_language, justify=False),
+        build_paragraph(notice.render(language), language),
+    )
+    draw_pages(canvas, paginate_blocks(blocks, letter.frame), letter.frame, _StampOnly(letter))
+
+
+class _StampOnly(PageDecorator):
+    def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:  # noqa: ARG002 - an override
+        self._stamp(sheet)
 
 
 def _get_typesetter(letter: LayoutContext) -> Typesetter:

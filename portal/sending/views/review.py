@@ -377,6 +377,7 @@ def preview(letter_id: str) -> ResponseReturnValue:
         signers=signers,
         rule="2/3",
         house=current_installation(),
+        with_cover="page" not in request.args,  # Review shows the pages as they will print.
     )
     try:
         if "page" in request.args:

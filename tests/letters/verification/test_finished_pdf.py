@@ -153,6 +153,15 @@ def test_preview_of_an_untagged_upload_stays_untagged():
     assert b"/Struct" not in data[len(upload) :]
 
 
+def test_draft_opens_with_a_cover_and_keeps_its_other_pages():
+    projection, schedule = project()
+    draft = projection | {"draft": "2026-11-21T00:00:00Z"}
+    render_draft = partial(render_letter_pdf, draft, schedule, get_file=lambda _digest: APPROVED)
+    cover, *pages = read_pages(render_draft())
+    assert_in_order(cover, "DRAFT", "Comments")
+    assert pages == read_pages(render_draft(with_cover=False))
+
+
 def test_other_pages_are_not_rendered():
     with pytest.raises(ValueError, match="approved PDF"):
         render(*project(), OTHER)
