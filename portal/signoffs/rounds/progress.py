@@ -99,7 +99,9 @@ def _find_new_milestone(session: Session, row: Round, at: datetime) -> Milestone
     if not verdict.is_certain and verdict.tally.unanswered:
         return None
     milestone = Milestone.quorum_reached if verdict.reached else Milestone.quorum_missed
-    return milestone if log.find_entry_position(session, milestone.log_kind, row.id) is None else None
+    is_new = log.find_entry_position(session, milestone.log_kind, row.id) is None
+    # A finished round is about to close, which sends its own email.
+    return milestone if is_new and not is_finished(session, view, at) else None
 
 
 def list_rounds_to_report(session: Session, act: Actor) -> tuple[str, ...]:

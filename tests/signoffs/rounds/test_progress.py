@@ -39,6 +39,15 @@ def test_round_auto_closes_when_all_have_answered_even_with_decline(scenario):
     assert len(list_mail("signoffs/countersign")) == 2
 
 
+def test_quorum_met_by_the_last_answer_only_asks_for_the_countersignature(scenario):
+    send_for_signature(scenario, "unanimity")
+    for member in range(3):
+        scenario.sign(member)
+    assert run_worker(scenario) == "carried"
+    assert not list_mail("signoffs/quorum_reached")
+    assert list_mail("signoffs/countersign")
+
+
 def test_fully_answered_round_without_quorum_stays_open(scenario):
     send_for_signature(scenario, "unanimity")
     scenario.sign(0)
