@@ -60,6 +60,8 @@ def test_replaced_pdf_is_sealed_as_approved_and_takes_a_late_signer(start):
     secretary.press("Send for signature")
     signer = journey.add_user(NAMED)
     link, _ = journey.mail.take(NAMED, SIGN_LINK)
+    signer.open(link)
+    signer.see("Harbour fees")
 
     secretary.press("Edit letter")
     choose_pdf(secretary, "Please lower the fees for the harbour.")
@@ -72,7 +74,7 @@ def test_replaced_pdf_is_sealed_as_approved_and_takes_a_late_signer(start):
     approved = signer.download("Download unsealed PDF (1 page)", journey.folder / "upload.pdf").read_bytes()
     journey.sign(NAMED, subject="The letter has changed")
     journey.sign(UNNAMED, subject="The letter has changed", naming="unnamed")
-    journey.countersign(secretary)
+    journey.countersign(secretary, subject="Please countersign")
     text = verify(journey, secretary, approved)
     assert "lower the fees" in text
     assert "Harbour Press" in text
@@ -82,7 +84,7 @@ def test_replaced_pdf_is_sealed_as_approved_and_takes_a_late_signer(start):
     add_signers(secretary, LATE)
     secretary.press("Send for signature")
     journey.sign(LATE)
-    assert journey.countersign(secretary, button="Countersign and add") == text
+    assert journey.countersign(secretary, subject="Please countersign", button="Countersign and add") == text
     with secretary.page.expect_navigation():
         secretary.page.get_by_role("link", name="Added on").click()
     assert "Éditions du Phare" in verify(journey, secretary, approved)
