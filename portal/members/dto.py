@@ -194,6 +194,7 @@ class SeatView:
     ended_at: datetime | None
     rests: bool
     """Whether the person's account is disabled."""
+    print_position: int | None = None
 
     @property
     def unverified(self) -> bool:

@@ -163,6 +163,9 @@ class Seat(Base):
     title: Mapped[Any] = mapped_column(Json, comment="title by language, as printed")
     created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was granted")
     ended_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it ended")
+    print_position: Mapped[int | None] = mapped_column(
+        sa.Integer, comment="an officer's position in letters; null: after the others"
+    )
 
     __table_args__ = (
         # NULL never equals NULL, so members' seats and the association's need separate indexes.

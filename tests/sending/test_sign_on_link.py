@@ -72,10 +72,6 @@ def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(site
     assert path not in email + status
 
 
-def test_review_explains_the_order_of_officers(site):  # noqa: F811
-    assert "order in which they countersign" in open_review(site)
-
-
 def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(site, office):  # noqa: F811
     round_id = send_with_link_only(site, office).rpartition("/")[2]
     db.run(signoffs.cancel_round, office.staff, round_id=round_id, reason="Second thoughts.")

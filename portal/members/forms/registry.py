@@ -168,6 +168,13 @@ class SeatForm(StepUpForm):
     roles = CheckboxesField(_l("Roles"))
     title_ja = StringField(_l("Job title in Japanese"), [Length(max=120)], render_kw={"lang": "ja"})
     title_en = StringField(_l("Job title in English"), [Length(max=120)])
+    print_position = SelectField(
+        _l("Order among countersigning officers"),
+        choices=[(0, _l("After those with a number")), *((number, str(number)) for number in range(1, 21))],
+        coerce=int,
+        default=0,
+        description=_l("Letters print officers in the order of the Users page."),
+    )
 
     title = InviteForm.title
 

@@ -62,7 +62,7 @@ def seat_views(session: Session, rows: Iterable[Seat]) -> tuple[SeatView, ...]:
     return _build_views(session, (rows_by_id[seat_id] for seat_id in ids))
 
 
-def _select_seats(*conditions: sa.ColumnElement[bool]) -> sa.Executable:
+def _select_seats(*conditions: sa.ColumnElement[bool]) -> sa.Select[Any]:
     """Select seats with their person, member, and verified and pending claims.
 
     Unique indexes allow at most one claim in each of those states per seat.
@@ -125,6 +125,7 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
                 row.pending_id and _read_basis(row, "pending"),
                 row.ended_at,
                 row.disabled,
+                row.print_position,
             )
         )
     return tuple(views)
@@ -158,7 +159,9 @@ def _select_by_members(member_ids: tuple[str, ...]) -> sa.Executable:
 
 @db.prepared_query
 def _select_staff_seats() -> sa.Executable:
-    return _select_seats(Seat.member_id.is_(None), _IS_ACTIVE)
+    """Select the association's seats in the order in which letters print officers."""
+    query = _select_seats(Seat.member_id.is_(None), _IS_ACTIVE).order_by(None)
+    return query.order_by(Seat.print_position.nulls_last(), Seat.id)
 
 
 @db.prepared_query
@@ -391,10 +394,12 @@ def grant_roles(
     seat_id: str,
     roles: Collection[Role],
     title: Mapping[str, str] | None = None,
+    print_position: int | None = None,
 ) -> SeatView:
     """Set a seat's roles. Adding a binding role raises `Conflict`; use `authority.claim_authority`.
 
     Removing a binding role withdraws its authority, so regaining the role requires a new claim.
+    *print_position* orders an officer in letters: 1 is first, 0 clears it and None keeps it.
     """
     binding = step_up_binding_with_input(
         step_up_binding(CHANGE_ROLES_BINDING, seat_id), [role.value for role in roles]
@@ -409,6 +414,8 @@ def grant_roles(
         )
     row.roles = sorted(role.value for role in roles)
     row.title = dict(title) if title is not None else row.title
+    if print_position is not None:
+        row.print_position = print_position or None
     session.flush()
     check_administrator_remains(session, row, Role.administrator in old_roles)
     check_manager_remains(session, act, row, Role.manager in old_roles)

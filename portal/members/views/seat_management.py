@@ -137,6 +137,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
         roles=[role.value for role in view.granted],
         title_ja=view.title.get("ja", ""),
         title_en=view.title.get("en", ""),
+        print_position=view.print_position or 0,
         **form_args,
     ).bind_to(CHANGE_ROLES_BINDING, seat_id)
     form.roles.set_choices(staff=view.member_id is None, without=BINDING_ROLES - view.granted)
@@ -206,5 +207,12 @@ def _apply_seat_change(form: SeatForm | EndSeatForm, seat_id: str) -> LazyMessag
     if isinstance(form, EndSeatForm):
         db.run(members.end_seat, act, seat_id=seat_id)
         return msg("User removed.")
-    db.run(members.grant_roles, act, seat_id=seat_id, roles=form.roles.roles, title=form.title)
+    db.run(
+        members.grant_roles,
+        act,
+        seat_id=seat_id,
+        roles=form.roles.roles,
+        title=form.title,
+        print_position=form.print_position.data,
+    )
     return msg("User updated.")

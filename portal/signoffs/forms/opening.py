@@ -93,7 +93,6 @@ class RoundTermsForm(Form):
         _l("Countersignatures required"),
         default=1,
         validators=[InputRequired(), NumberRange(min=1, max=20)],
-        description=_l("Officers are printed in the order in which they countersign."),
     )
     accept_typed_signatories = BooleanField(_l("Keep the typed names in the text"))
 

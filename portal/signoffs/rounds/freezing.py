@@ -17,10 +17,11 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import join_messages, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.members import service as members
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers.narrowing import get_narrowed_answers
-from portal.signoffs.dto import IssuanceSnapshot, RoundView
+from portal.signoffs.dto import CountersignatureView, IssuanceSnapshot, RoundView
 from portal.signoffs.models import (
     CountersigningState,
     Round,
@@ -134,9 +135,17 @@ def _build_snapshot(
         verdict=verdict,
         roll=lines,
         signoffs=tally.filter_approvals(row.rule, signoffs),
-        countersignatures=view.countersigning.signatures if view.countersigning else (),
+        countersignatures=_sort_countersignatures(session, view),
         mandate={"text": dict(mandate), "digest": digest_of(mandate)},
         frame=row.frame,
         frame_digest=row.frame_digest,
         opened_by=row.opened_by,
     )
+
+
+def _sort_countersignatures(session: Session, view: RoundView) -> tuple[CountersignatureView, ...]:
+    """Return the countersignatures in the order of the Users page. Officers who have left come last."""
+    signatures = view.countersigning.signatures if view.countersigning else ()
+    seats = members.list_active_seats(session, None) if len(signatures) > 1 else ()
+    positions = {seat.person_id: position for position, seat in enumerate(seats)}
+    return tuple(sorted(signatures, key=lambda signature: positions.get(signature.person_id, len(seats))))

@@ -14,6 +14,7 @@ from portal.members import service as members
 from portal.members.models import Seat
 from portal.signoffs import service as signoffs
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
+from portal.signoffs.rounds.freezing import preview_issuance
 from tests.faults.clients import hidden_fields
 from tests.support.scenarios.voting_site import site  # noqa: F401  # A fixture.
 from tests.support.sessions import restore_step_up
@@ -35,7 +36,6 @@ def test_former_countersigning_page_redirects_to_status(site, status):  # noqa: 
 @pytest.mark.integration
 def test_first_officer_returns_to_status_and_second_sees_the_countersignature(site, status):  # noqa: F811
     first, second = site.scenario.officers
-    assert "order in which they countersign" in site.get(first, status)
     assert site.post(first, f"{status}/issue", page=status).location == status
     page = site.get(first, status)
     assert "Another officer must also countersign" in page
@@ -44,6 +44,23 @@ def test_first_officer_returns_to_status_and_second_sees_the_countersignature(si
     page = site.get(second, status)
     assert "Officer 0" in page.partition("Countersignatures: 1 of 2")[2]
     assert "Countersign and issue" in page
+
+
+def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # noqa: F811
+    def list_names(snapshot):
+        return [signature.names["en"] for signature in snapshot.countersignatures]
+
+    scenario = site.scenario
+    scenario.countersign(1)
+    scenario.countersign(0)
+    preview = db.read(preview_issuance, scenario.staff, round_id=scenario.round.id)
+    assert list_names(preview) == ["Officer 0", "Officer 1"]
+    (seat,) = db.fetch(members.list_person_seats, scenario.officers[1].person_id)
+    site.post(scenario.staff, f"/seats/{seat.id}", do="save", roles="officer", print_position="1")
+    site.post(scenario.staff, f"/seats/{seat.id}", do="save", roles="officer")  # This keeps the position.
+    users = site.get(scenario.staff, "/association")
+    assert users.index("Officer 1") < users.index("Officer 0")
+    assert list_names(scenario.freeze()) == ["Officer 1", "Officer 0"]
 
 
 def test_failed_countersignature_reports_changed_text_and_shows_the_current_digest(site, status):  # noqa: F811
