@@ -33,6 +33,7 @@ from portal.sending.matching import Match, build_member_row, match_signers
 from portal.sending.signers import Signer
 from portal.signoffs import consents, tally
 from portal.signoffs.dto import RollLine, RoundView
+from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.accounts import list_account_rules
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.rounds import frame, preflight, readiness
@@ -47,7 +48,7 @@ from portal.signoffs.rounds.roll import (
     parse_rule_for_roll,
 )
 from portal.signoffs.schedule.marks import describe_current_list
-from portal.signoffs.sign_on.lifecycle import has_pending_requests
+from portal.signoffs.sign_on.lifecycle import count_lapsing_requests
 from portal.works.published_lists.service import count_unanswered, count_unchecked
 from portal.works.published_lists.tasks import is_check_running
 from portal.works.service import get_latest_submissions
@@ -221,7 +222,7 @@ def check_review(
         *preflight.check_planned_letter(session, act, review.plan(parsed)),
         *_check_accounts(session, review),
         *_check_removed_users(session, review),
-        *_check_pending_requests(session, review),
+        *(() if facts.open_round else _check_pending_requests(session, review)),
         *_check_locations(session, review),
         *_check_list_coverage(session, review),
         *(_check_email(session, act, review, mail) if mail else ()),
@@ -247,11 +248,16 @@ def _check_removed_users(session: Session, review: Review) -> Iterator[readiness
 
 
 def _check_pending_requests(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
-    """Warn that sending a changed letter lapses the requests to sign that await review."""
-    if has_pending_requests(session, review.letter.id):
-        message = msg(
-            "Some requests to sign have not been reviewed. If you send a changed letter, they will lapse "
-            "and their senders will have to ask again."
+    """Warn if sending would lapse requests to sign that await review."""
+    consent_digest = consents.digest_consent_texts(review.consent_texts)
+    digests = DisplayedDigests(review.document.digest, None, consent_digest, frame.digest_frame(review.frame))
+    if count := count_lapsing_requests(session, review.letter.id, digests):
+        message = msg_plural(
+            "%(n)s unreviewed request to sign will lapse. Its sender will be told by email, and must ask "
+            "again.",
+            "%(n)s unreviewed requests to sign will lapse. Their senders will be told by email, and must "
+            "ask again.",
+            count,
         )
         yield readiness.CheckResult("sign_on_requests", readiness.Severity.mind, message)
 

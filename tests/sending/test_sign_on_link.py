@@ -56,7 +56,7 @@ def test_lapsed_request_is_not_offered_a_link_that_the_revision_closes(site, off
 @pytest.mark.integration
 def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(site, office):  # noqa: F811
     page = open_review(site)
-    assert "they will lapse" not in page
+    assert "will lapse" not in page
     press(site, page, 303, send="1", sign_on="y")
     visitor = Visitor(site.app, get_link(office).path)
     visitor.ask()
@@ -64,12 +64,25 @@ def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(site
     path = db.run(links.replace_link, office.staff, letter_id=office.letter.id).path
     office.edit("keep", "never raise")
     page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
-    assert "they will lapse" in page
+    assert "1 unreviewed request to sign will lapse" in page
     press(site, page, 303, send="1", note="Stronger.")
     (email,) = read_emails("signoffs/sign_on_lapsed")
     status = visitor.client.get(visitor.response.request.path).text
     assert "The letter has been revised" in status
     assert path not in email + status
+    assert all("If you still wish to sign" in text for text in (email, status))
+
+
+def test_unchanged_letter_is_sent_again_without_lapsing_or_warning(site, office):  # noqa: F811
+    round_id = press(site, open_review(site), 303, send="1", sign_on="y").rpartition("/")[2]
+    visitor = Visitor(site.app, get_link(office).path)
+    visitor.ask()
+    visitor.confirm()
+    db.run(signoffs.cancel_round, office.staff, round_id=round_id, reason="The deadline is wrong.")
+    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    assert "will lapse" not in page
+    press(site, page, 303, send="1")
+    assert office.column("SELECT state FROM sign_on_request") == ["pending"]
 
 
 def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(site, office):  # noqa: F811

@@ -14,22 +14,28 @@ from portal.identity.people.email_addresses import address_key
 from portal.notifications import outbox
 from portal.signoffs.answers.earlier_choices import retain_choices
 from portal.signoffs.dto import RoundView
+from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.privacy import RequestedPerson
 from portal.signoffs.sign_on import links
-from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
+from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest, select_pending_count
 
 _UNCONFIRMED_LIFETIME: Final = timedelta(hours=24)
 
 
 def expects_supporters(session: Session, letter_id: str) -> bool:
     """Return True if the letter's link is open, or a request awaits review."""
-    return links.is_link_open(session, letter_id) or has_pending_requests(session, letter_id)
+    pending = select_pending_count(letter_id)
+    return links.is_link_open(session, letter_id) or bool(session.scalar(pending))
 
 
-def has_pending_requests(session: Session, letter_id: str) -> bool:
-    """Return True if a request to sign the letter awaits review."""
-    pending = sa.select(SignOnRequest.id).filter_by(letter_id=letter_id, state=RequestState.pending)
-    return session.scalar(pending.limit(1)) is not None
+def count_lapsing_requests(session: Session, letter_id: str, digests: DisplayedDigests) -> int:
+    """Return the number of pending requests that a new round with these digests would lapse."""
+    return session.scalar(select_pending_count(letter_id).where(_differs_from(digests))) or 0
+
+
+def _differs_from(digests: DisplayedDigests) -> sa.ColumnElement[bool]:
+    shown = sa.tuple_(SignOnRequest.revision_digest, SignOnRequest.consent_digest, SignOnRequest.frame_digest)
+    return shown != (digests.revision, digests.consents, digests.frame)
 
 
 def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
@@ -37,13 +43,11 @@ def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
     if session.get(SignOnLink, view.letter_id) is None:
         return
     path = links.find_rejoin_path(session, view.letter_id)
-    digests = sa.tuple_(
-        SignOnRequest.revision_digest, SignOnRequest.consent_digest, SignOnRequest.frame_digest
-    )
+    digests = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
     statement = (
         sa.update(SignOnRequest)
         .where(SignOnRequest.letter_id == view.letter_id, SignOnRequest.state == RequestState.pending)
-        .where(digests != (view.revision_digest, view.consent_digest, view.frame_digest))
+        .where(_differs_from(digests))
         .values(state=RequestState.lapsed, decided_at=act.at)
         .returning(SignOnRequest.id, SignOnRequest.email, SignOnRequest.language)
     )
