@@ -8,7 +8,7 @@ import pytest
 from pikepdf import Dictionary, Name
 from PIL import Image
 
-from portal.lib.pdf.uploads import service
+from portal.lib.pdf.uploads import cleaning, service
 from portal.lib.pdf.uploads.service import UnusablePdfError, clean_pdf, render_pages
 from tests.support.pdf_files import build_pdf, make_pdf, save_pdf
 
@@ -44,6 +44,14 @@ def add_scan(pdf, image, **options):
 
 def decompress(data):
     return save_pdf(pikepdf.open(io.BytesIO(data)), qdf=True)
+
+
+def test_cleaning_keeps_no_second_copy_of_a_scan_in_memory():
+    pdf = build_pdf("")
+    add_scan(pdf, Image.new("L", (8, 8)))
+    cleaning.clean_document(pdf)
+    streams = [item.read_raw_bytes() for item in pdf.objects if isinstance(item, pikepdf.Stream)]
+    assert sum(b"JFIF" in data for data in streams) == 1
 
 
 def test_covered_and_cropped_text_is_reported_but_an_ocr_layer_is_not():
