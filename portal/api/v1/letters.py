@@ -1,7 +1,6 @@
 """API operations on drafts, their revisions and the register of issued letters."""
 
 from base64 import b64encode
-from dataclasses import replace
 from datetime import date, datetime
 from typing import Annotated, Any, Literal
 
@@ -23,11 +22,21 @@ from portal.api.rest.schemas import (
     Upload,
 )
 from portal.api.rest.scopes import Scope
+from portal.api.v1.letter_imports import (
+    Assignment,
+    LetterSource,
+    Notice,
+    import_letter,
+    serialize_assignments,
+    serialize_import_notices,
+    serialize_notices,
+    serialize_pdf_notices,
+)
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, NotFound, ValidationError
-from portal.core.i18n.messages import get_localized_text, msg
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
@@ -35,58 +44,17 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import describe_review
 from portal.drafting.discussion import comments, proposal_queries
-from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.imports import reader
-from portal.drafting.imports.parts import Part
 from portal.drafting.imports.service import (
     create_imported_letter,
-    describe_default_subject,
-    list_import_notices,
     replace_letter,
-    require_parts,
-    set_subject,
 )
-from portal.drafting.text.document import LANGUAGE, MAX_SUBJECT
 from portal.letters import service as letters
 from portal.letters.installation import Installation
 from portal.lib.pdf.uploads.service import CleanedPdf, clean_pdf
 
 api = OperationGroup("letters", msg("Letters"))
 READ, WRITE = Scope.letters_read, Scope.letters_write
-
-
-ChosenParts = Annotated[
-    list[Part] | None,
-    Field(
-        description="Overrides the detected role of each text block. Give one value for each of the "
-        "`assignments` that an earlier import of the same text returned, in order."
-    ),
-]
-
-
-class LetterSource(RequestModel):
-    """A letter to import."""
-
-    markdown: Annotated[str | None, Field(description="The letter as Markdown.")] = None
-    file: Annotated[Upload | None, Field(description="The letter as a .pdf, .docx, .md or .txt file.")] = None
-    language: Annotated[
-        str | None,
-        Field(
-            description="The letter's language (BCP 47). Detected if omitted.",
-            pattern=f"^{LANGUAGE.pattern}$",
-        ),
-    ] = None
-    parts: ChosenParts = None
-    subject: Annotated[
-        str,
-        Field(
-            max_length=MAX_SUBJECT,
-            description="Overrides the subject of `markdown` or `file`. None is read from a PDF.",
-        ),
-    ] = ""
-    confirm_changes: Annotated[
-        bool, Field(description="Accepts a PDF’s changed pages and hidden text. See `preview_pdf`.")
-    ] = False
 
 
 class Replacement(LetterSource):
@@ -124,27 +92,6 @@ class Draft(ResponseModel):
     prevails: str
     created_at: datetime
     abandoned_at: datetime | None
-
-
-class Notice(ResponseModel):
-    """A kind of content that an import left out or changed, with a `count` and some `examples`."""
-
-    code: str
-    message: str
-    count: int
-    examples: list[str]
-
-
-class Assignment(ResponseModel):
-    """A block of an imported text, and the part of the letter that it became.
-
-    A date, letterhead, delivery line, signature or list of signatories is removed, as Rensho prints its own.
-    `is_doubtful` marks a guess that a person should check.
-    """
-
-    text: str
-    part: Part
-    is_doubtful: bool = False
 
 
 class NewDraft(Draft):
@@ -309,63 +256,9 @@ class Issue(ResponseModel):
     editions: list[Edition]
 
 
-def serialize_notices(letter: drafting.LetterView, language: str) -> list[Notice]:
-    """Return what the letter's import could not keep."""
-    return [
-        Notice.of(notice, code=notice.loss.value, message=notice.message.render(language))
-        for notice in list_import_notices(letter)
-    ]
-
-
-def import_source(
-    markdown: str | None, file: Upload | None, language: str | None, parts: list[Part] | None
-) -> reader.ImportedLetter:
-    """Import *file*, or else *markdown*, with any corrected *parts*. Raises `ValidationError`."""
-    imported = (
-        reader.import_text(markdown or "", language, markdown=True, parts=parts)
-        if file is None
-        else reader.import_file(file.read(), file.safe_name, language, parts=parts)
-    )
-    return require_parts(imported, parts)
-
-
-def import_letter(act: Actor, body: LetterSource) -> reader.ImportedLetter | None:
-    """Import the request's letter. Return None unless it has exactly one of ``markdown`` and ``file``."""
-    if (body.markdown is None) == (body.file is None):
-        return None
-    require_permission(act, Permission.text_edit)
-    imported = import_source(body.markdown, body.file, body.language, body.parts)
-    if subject := " ".join(body.subject.split()):
-        imported = set_subject(imported, subject)
-    return replace(imported, confirm_changes=body.confirm_changes)
-
-
 def _clean_upload(act: Actor, body: PdfUpload) -> CleanedPdf:
     require_permission(act, Permission.text_edit)
     return clean_pdf(body.file.read())
-
-
-def _serialize_pdf_notices(cleaned: CleanedPdf | None, language: str) -> list[Notice]:
-    return [
-        Notice(code="pdf", message=message.render(language), count=1, examples=[])
-        for message in (list_pdf_notices(cleaned) if cleaned else ())
-    ]
-
-
-def serialize_import_notices(
-    letter: drafting.LetterView, imported: reader.ImportedLetter | None, language: str
-) -> list[Notice]:
-    """Return the letter's notices, and those for a PDF or missing subject that this request *imported*."""
-    notices = serialize_notices(letter, language)
-    if imported and not all(text.subject for text in imported.texts.values()):
-        message = describe_default_subject(get_localized_text(letter.title, letter.prevails))
-        notices.append(Notice(code="no_subject", message=message.render(language), count=1, examples=[]))
-    return notices + _serialize_pdf_notices(imported.pdf if imported else None, language)
-
-
-def serialize_assignments(imported: reader.ImportedLetter | None) -> list[Assignment]:
-    """Return the part that each block of an imported text became."""
-    return [Assignment.of(assignment) for assignment in imported.assignments] if imported else []
 
 
 def _serialize_working_copy(copies: dict[str, working_copy.WorkingCopyText]) -> WorkingCopy:
@@ -477,7 +370,7 @@ def replace_draft(
     letter = drafting.get_letter(session, act, letter_id=letter_id)
     return NewDraft.of(
         letter,
-        notices=serialize_notices(letter, act.language) + _serialize_pdf_notices(prepared.pdf, act.language),
+        notices=serialize_notices(letter, act.language) + serialize_pdf_notices(prepared.pdf, act.language),
         assignments=serialize_assignments(prepared),
     )
 
@@ -500,7 +393,7 @@ def preview_pdf(
     return PdfPreview.of(
         prepared,
         content=b64encode(prepared.data).decode(),
-        notices=_serialize_pdf_notices(prepared, act.language),
+        notices=serialize_pdf_notices(prepared, act.language),
     )
 
 

@@ -20,7 +20,7 @@ from portal.api.rest.schemas import (
     Texts,
 )
 from portal.api.rest.scopes import Scope
-from portal.api.v1.letters import Notice
+from portal.api.v1.letter_imports import Notice
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import StaleDataError
 from portal.core.i18n.messages import msg

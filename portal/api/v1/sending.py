@@ -12,7 +12,7 @@ from portal.api.rest.operations import MAX_UPLOAD_REQUEST_BYTES, OperationGroup
 from portal.api.rest.schemas import Id, RequestModel, ResponseModel, ShortText, Texts
 from portal.api.rest.scopes import Scope
 from portal.api.v1.campaigns import AddresseeEntry
-from portal.api.v1.letters import (
+from portal.api.v1.letter_imports import (
     Assignment,
     LetterSource,
     Notice,

@@ -1,0 +1,135 @@
+"""Import a letter from an API request, and report how it was read."""
+
+from dataclasses import replace
+from typing import Annotated
+
+from pydantic import Field
+
+from portal.api.rest.schemas import (
+    RequestModel,
+    ResponseModel,
+    Upload,
+)
+from portal.core.actor import Actor, require_permission
+from portal.core.i18n.messages import get_localized_text
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.drafting.finished_pdf import list_pdf_notices
+from portal.drafting.imports import reader
+from portal.drafting.imports.parts import Part
+from portal.drafting.imports.service import (
+    describe_default_subject,
+    list_import_notices,
+    require_parts,
+    set_subject,
+)
+from portal.drafting.text.document import LANGUAGE, MAX_SUBJECT
+from portal.lib.pdf.uploads.service import CleanedPdf
+
+ChosenParts = Annotated[
+    list[Part] | None,
+    Field(
+        description="Overrides the detected role of each text block. Give one value for each of the "
+        "`assignments` that an earlier import of the same text returned, in order."
+    ),
+]
+
+
+class LetterSource(RequestModel):
+    """A letter to import."""
+
+    markdown: Annotated[str | None, Field(description="The letter as Markdown.")] = None
+    file: Annotated[Upload | None, Field(description="The letter as a .pdf, .docx, .md or .txt file.")] = None
+    language: Annotated[
+        str | None,
+        Field(
+            description="The letter's language (BCP 47). Detected if omitted.",
+            pattern=f"^{LANGUAGE.pattern}$",
+        ),
+    ] = None
+    parts: ChosenParts = None
+    subject: Annotated[
+        str,
+        Field(
+            max_length=MAX_SUBJECT,
+            description="Overrides the subject of `markdown` or `file`. None is read from a PDF.",
+        ),
+    ] = ""
+    confirm_changes: Annotated[
+        bool, Field(description="Accepts a PDF’s changed pages and hidden text. See `preview_pdf`.")
+    ] = False
+
+
+class Notice(ResponseModel):
+    """A kind of content that an import left out or changed, with a `count` and some `examples`."""
+
+    code: str
+    message: str
+    count: int
+    examples: list[str]
+
+
+class Assignment(ResponseModel):
+    """A block of an imported text, and the part of the letter that it became.
+
+    A date, letterhead, delivery line, signature or list of signatories is removed, as Rensho prints its own.
+    `is_doubtful` marks a guess that a person should check.
+    """
+
+    text: str
+    part: Part
+    is_doubtful: bool = False
+
+
+def serialize_notices(letter: drafting.LetterView, language: str) -> list[Notice]:
+    """Return what the letter's import could not keep."""
+    return [
+        Notice.of(notice, code=notice.loss.value, message=notice.message.render(language))
+        for notice in list_import_notices(letter)
+    ]
+
+
+def import_source(
+    markdown: str | None, file: Upload | None, language: str | None, parts: list[Part] | None
+) -> reader.ImportedLetter:
+    """Import *file*, or else *markdown*, with any corrected *parts*. Raises `ValidationError`."""
+    imported = (
+        reader.import_text(markdown or "", language, markdown=True, parts=parts)
+        if file is None
+        else reader.import_file(file.read(), file.safe_name, language, parts=parts)
+    )
+    return require_parts(imported, parts)
+
+
+def import_letter(act: Actor, body: LetterSource) -> reader.ImportedLetter | None:
+    """Import the request's letter. Return None unless it has exactly one of ``markdown`` and ``file``."""
+    if (body.markdown is None) == (body.file is None):
+        return None
+    require_permission(act, Permission.text_edit)
+    imported = import_source(body.markdown, body.file, body.language, body.parts)
+    if subject := " ".join(body.subject.split()):
+        imported = set_subject(imported, subject)
+    return replace(imported, confirm_changes=body.confirm_changes)
+
+
+def serialize_pdf_notices(cleaned: CleanedPdf | None, language: str) -> list[Notice]:
+    return [
+        Notice(code="pdf", message=message.render(language), count=1, examples=[])
+        for message in (list_pdf_notices(cleaned) if cleaned else ())
+    ]
+
+
+def serialize_import_notices(
+    letter: drafting.LetterView, imported: reader.ImportedLetter | None, language: str
+) -> list[Notice]:
+    """Return the letter's notices, and those for a PDF or missing subject that this request *imported*."""
+    notices = serialize_notices(letter, language)
+    if imported and not all(text.subject for text in imported.texts.values()):
+        message = describe_default_subject(get_localized_text(letter.title, letter.prevails))
+        notices.append(Notice(code="no_subject", message=message.render(language), count=1, examples=[]))
+    return notices + serialize_pdf_notices(imported.pdf if imported else None, language)
+
+
+def serialize_assignments(imported: reader.ImportedLetter | None) -> list[Assignment]:
+    """Return the part that each block of an imported text became."""
+    return [Assignment.of(assignment) for assignment in imported.assignments] if imported else []
