@@ -24,7 +24,7 @@ _THUMBNAIL_WIDTH: Final = 320
 _BATCH_PAGES: Final = 4
 """Starting the sandbox costs more than rendering a page, so neighbouring pages share one."""
 _LAST_PAGE: Final = 2 * MAX_PDF_PAGES
-"""Leaves room for the pages that are appended to an upload."""
+"""Allows for the pages that are appended to an upload."""
 _CACHE_BYTES: Final = 16 << 20
 _CACHE_SECONDS: Final = 600
 

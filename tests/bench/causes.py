@@ -11,10 +11,6 @@ CAUSES = {
         "The schedule now prints each work's URL, so the letter has two thirds more pages to draw, verify and "
         "email. A rehearsal also reviews the letter for passages that the officer would be asked about."
     ),
-    Goal.pdf_memory: (
-        "The scan misses it. The figure adds the warm application to the sandbox, which holds both the upload "
-        "and the cleaned file to compare them."
-    ),
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
         "writing the file each take between a quarter and two fifths."

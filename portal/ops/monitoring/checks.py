@@ -80,7 +80,7 @@ def run_quick_checks(installation: Installation, act: Actor, *, show_errors: boo
 
 
 def check_disk_space(settings: Settings) -> Iterator[Finding]:
-    """Warn while there is still room to queue an email. A small disk may be four fifths full."""
+    """Warn while there is still space to queue an email. A small disk may be four fifths full."""
     usage = shutil.disk_usage(settings.data_dir)
     if usage.free < min(_MIN_FREE_BYTES, usage.total / 5):
         yield Finding(
