@@ -171,8 +171,9 @@ def test_takedown_notice_lists_each_work_with_all_its_urls(database, files):
 def test_takedown_notice_reports_an_error_for_each_unusable_title(database, files):
     scenario = make_works_scenario()
     hidden = WorkRow("夜の市", consent=WorkListing.addressee)
-    submission = scenario.submit_works(scenario.one, MIST, SALT, replace(SALT, kind=WorkKind.tv), hidden)
-    scenario.submit_works(scenario.other, MIST, ROCKET)  # MIST now has an unsettled claim.
+    [mist] = with_urls(MIST)
+    submission = scenario.submit_works(scenario.one, mist, SALT, replace(SALT, kind=WorkKind.tv), hidden)
+    scenario.submit_works(scenario.other, mist, ROCKET)  # MIST now has an unsettled claim.
     exhibit = add_exhibit(scenario, files, "動画", "https://x.example/1")
     with pytest.raises(ValidationError) as error:
         build_notice(
