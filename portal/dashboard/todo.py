@@ -299,8 +299,8 @@ def _list_claim_todos(status: CampaignStatus) -> Iterable[TodoItem]:
         yield _build_campaign_todo(
             status,
             msg_plural(
-                "Ownership of %(n)s work is unresolved.",
-                "Ownership of %(n)s works is unresolved.",
+                "%(n)s work is on several members’ lists.",
+                "%(n)s works are on several members’ lists.",
                 status.claims,
             ),
             "works.claims",

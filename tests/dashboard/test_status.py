@@ -284,7 +284,7 @@ def test_holds_and_claims_are_no_longer_todos_after_issue(app_and_letter, monkey
         drafting.create_letter, issued.scenario.staff, campaign_id=issued.scenario.campaign_id, brief=brief
     )
     assert list_todos(issued.scenario)[1:] == [
-        "Ownership of 1 work is unresolved.",
+        "1 work is on several members’ lists.",
         "1 item is awaiting competition law review.",
     ]
 

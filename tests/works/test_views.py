@@ -289,3 +289,9 @@ def test_import_and_duplicates_mention_recipients_only_for_a_letter(app, scenari
     for text in (preview, client.get(f"{home}/doubles").text):
         assert "Mist" in text
         assert ("Recipients only" in text) is not is_statement
+
+
+def test_submitted_list_does_not_call_works_public_before_the_signer_agrees(app, scenario):
+    scenario.submit_works(scenario.one, MIST)
+    client = client_with_new_seat(app, scenario.one)
+    assert "Public if the signer agrees" in client.get(f"/campaigns/{scenario.campaign_id}/works").text

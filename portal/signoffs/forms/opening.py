@@ -93,6 +93,7 @@ class RoundTermsForm(Form):
         _l("Countersignatures required"),
         default=1,
         validators=[InputRequired(), NumberRange(min=1, max=20)],
+        description=_l("To set the order in which officers are printed, change each one under “Users”."),
     )
     accept_typed_signatories = BooleanField(_l("Keep the typed names in the text"))
 

@@ -11,7 +11,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import LazyMessage
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.web.context import current_actor
 from portal.works.fields.schema import FIELD_LABELS
 from portal.works.fields.work import (
@@ -19,6 +19,7 @@ from portal.works.fields.work import (
     RIGHT_LABELS,
     ROLE_LABELS,
     TITLE_LABELS,
+    WorkListing,
     format_share,
     get_listing_labels,
 )
@@ -63,7 +64,11 @@ def render_page(template: str, act: Actor, campaign_id: str, **values: Any) -> s
         campaign=campaign,
         states=STATE_LABELS,
         kinds=KIND_LABELS,
-        listings=get_listing_labels(campaign.addressee),
+        # A list only sets a limit, which the company's answer can narrow.
+        listings={
+            **get_listing_labels(campaign.addressee),
+            WorkListing.public: msg("Public if the signer agrees"),
+        },
         columns=COLUMN_LABELS,
         roles=ROLE_LABELS,
         rights=RIGHT_LABELS,
