@@ -16,9 +16,14 @@ CAUSES = {
         "writing the file each take between a quarter and two fifths."
     ),
     Goal.long_letter: (
-        "The goal is within the range of the runs. Drawing takes half of the time and measuring the rows a "
-        "third. Faster compression would make the file 9 % larger, and it must fit in an email."
+        "Drawing takes half of the time and measuring the rows a third. Faster compression would make the "
+        "file 9 % larger, and it must fit in an email."
     ),
+    Goal.published_list: (
+        "Each row needs more work: control characters are removed, and titles are also read without a year. "
+        "Each version runs only once, so part of the difference may be noise."
+    ),
+    Goal.votes: "The goal is within the range of the runs, in which the clients and servers share two cores.",
     Goal.video_list: (
         "More than half of the time is work that the join does not do: starting the application, loading and "
         "indexing the works, hashing the file, and judging and storing the matches. That alone exceeds the "
