@@ -123,8 +123,8 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
                 .get_content()
             )
 
-        texts = {name: RANDOM_TOKEN.sub("", text) for name, text in texts.items()}
-        assert {name: match[0] for name, text in texts.items() if (match := FORBIDDEN.search(text))} == {}
+        prose = {name: RANDOM_TOKEN.sub("", text) for name, text in texts.items()}
+        assert {name: match[0] for name, text in prose.items() if (match := FORBIDDEN.search(text))} == {}
         for path in (open_url, f"{vote}/sign", f"{vote}?details=1", f"/issues/{issue.id}"):
             assert all(line in texts[path] for line in ADDRESSEE["recipients"] + ADDRESSEE["cc"]), path
         certificate = texts[f"/issues/{issue.id}/certificate.pdf"].partition("\f")[0]
