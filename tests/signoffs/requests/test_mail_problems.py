@@ -23,12 +23,16 @@ def update_messages(**values):
 
 
 @pytest.fixture
-def post(app, monkeypatch):
-    monkeypatch.setitem(app.config, "WTF_CSRF_ENABLED", False)
+def post(app):
     client = app.test_client()
     with client.session_transaction() as cookie:
         cookie["language"] = "en"
-    return lambda path, **data: client.post(path, data=data, follow_redirects=True).text
+
+    def post(path, **fields):
+        response = submit(client, path, on="/sign-in", **fields)
+        return (client.get(response.location) if response.location else response).text
+
+    return post
 
 
 def test_code_pages_report_a_pause_for_every_address(vote, post):
