@@ -1,7 +1,7 @@
 """Check a database's schema revision and run Alembic migrations.
 
-Code runs on a newer schema than its own, which allows rolling upgrades and rollbacks. A migration that breaks
-older code says so by replacing a view, which names the oldest revision whose code still works::
+Older code would ignore what a newer release records, so each release's first migration locks it out.
+It does so by replacing a view, which names the oldest revision whose code may start::
 
     CREATE VIEW schema_compatibility AS SELECT '0123' AS min_revision
 

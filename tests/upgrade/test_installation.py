@@ -3,11 +3,14 @@
 import hashlib
 import io
 import json
+import sqlite3
 import zipfile
+from contextlib import closing
 from email import message_from_bytes
 
 import pytest
 
+from portal import db
 from portal.core.ids import new_id
 from tests.upgrade.client import ApiClient, Browser
 from tests.upgrade.conftest import run_command, sign_in
@@ -65,6 +68,17 @@ def restore_backup(app, baseline):
 
 def test_data_folder_of_an_earlier_release_reads_the_same_after_upgrade(upgraded_app, baseline):
     assert_data_intact(upgraded_app, baseline)
+
+
+def test_earlier_release_refuses_the_upgraded_database(upgraded_app, baseline, monkeypatch):
+    """If this fails, replace the `schema_compatibility` view in the first migration since that release."""
+    with closing(sqlite3.connect(f"file:{baseline.snapshot}/data/rensho.db?immutable=1", uri=True)) as old:
+        (released,) = old.execute("SELECT version_num FROM alembic_version").fetchone()
+    database = db.get_database()
+    assert db.check_schema_compatibility(database) is None
+    monkeypatch.setattr("portal.db.migrations._get_head_revision", lambda: released)
+    was_migrated = db.get_schema_revision(database) != released
+    assert (db.check_schema_compatibility(database) is not None) == was_migrated
 
 
 @only_release_0_1
