@@ -81,6 +81,9 @@ class RequestGrant:
     for_supporter: bool = False
     bypassed_letter_id: str | None = None
     """The letter that the link was sent for, if a different, open one is shown."""
+    is_copy: bool = False
+    denied: frozenset[Permission] = frozenset()
+    """The permissions of the role that this request does not give."""
 
 
 def step_up_binding(*parts: str | None) -> str:
@@ -166,6 +169,8 @@ class Actor:
 
     def may(self, permission: Permission) -> bool:
         """Return whether the seat's roles grant *permission*, ignoring step-up. Used for menus."""
+        if self.grant is not None and permission in self.grant.denied:
+            return False
         return Role.system in self.roles or bool(POLICY[permission].roles & self.roles)
 
 
@@ -190,7 +195,7 @@ def require_permission(
     if member_id is not None and not act.is_staff and act.member_id != member_id:
         raise NotFound
     rule = POLICY[permission]
-    if not rule.roles & act.roles and (permission not in SELF_SERVICE_PERMISSIONS or act.person_id is None):
+    if not act.may(permission) and (permission not in SELF_SERVICE_PERMISSIONS or act.person_id is None):
         raise Forbidden
     if to_look or rule.proof is None:
         return

@@ -1,15 +1,19 @@
-"""Find members by their contact's email address. The caller checks access."""
+"""Find members by the email address of their contact or a colleague. The caller checks access."""
 
 from __future__ import annotations
 
 import sqlalchemy as sa
 
 from portal import db
-from portal.members.models import Member
+from portal.members.models import Colleague, Member
 
 
 @db.prepared_query
 def query_contacts(email: str) -> sa.Executable:
-    """Select the id, contact address and contact name of the current members with this lower-case address."""
-    query = sa.select(Member.id, Member.contact_email, Member.contact_name)
-    return query.where(sa.func.lower(Member.contact_email) == email, Member.left_at.is_(None))
+    """Select the member id, address and name of current members' people with this lower-case address."""
+    contacts = sa.select(Member.id, Member.contact_email, Member.contact_name)
+    colleagues = sa.select(Member.id, Colleague.email, Colleague.name).join(Colleague)
+    return sa.union_all(
+        contacts.where(sa.func.lower(Member.contact_email) == email, Member.left_at.is_(None)),
+        colleagues.where(sa.func.lower(Colleague.email) == email, Member.left_at.is_(None)),
+    )

@@ -27,6 +27,7 @@ from portal.members.authority_rules import BINDING_ROLES
 from portal.members.dto import MemberView
 from portal.members.invitations.revocation import revoke_locked_invitation
 from portal.members.merge_plan import MergePlan
+from portal.members.merged_entries import list_with_merged
 from portal.members.models import Invitation, InvitationState, Member, Merged, Seat
 from portal.members.registry import service as registry
 from portal.members.seats.authority_store import get_person_names
@@ -72,12 +73,12 @@ def list_represented_ids(session: Session, act: Actor) -> tuple[str, ...]:
     """
     if act.member_id is None:
         return ()
-    return _list_with_merged(session, act.member_id)
+    return list_with_merged(session, act.member_id)
 
 
 def list_company_ids(session: Session, member_id: str) -> tuple[str, ...]:
     """Return the member's current ID, then those of all entries that were merged into it."""
-    return _list_with_merged(session, get_company_id(session, member_id))
+    return list_with_merged(session, get_company_id(session, member_id))
 
 
 def select_merges() -> sa.Subquery:
@@ -94,21 +95,6 @@ def map_merged_ids(session: Session) -> dict[str, str]:
 @db.prepared_query
 def _query_merged_ids() -> sa.Executable:
     return sa.select(Merged.member_id)
-
-
-@db.prepared_query
-def _query_merged_into(member_ids: tuple[str, ...]) -> sa.Executable:
-    return sa.select(Merged.member_id).where(Merged.into_id.in_(member_ids))
-
-
-@db.cached_query
-def _list_with_merged(session: Session, member_id: str) -> tuple[str, ...]:
-    member_ids, frontier = [member_id], {member_id}
-    while frontier:
-        rows = _query_merged_into(session, tuple(frontier))
-        frontier = {row.member_id for row in rows}.difference(member_ids)
-        member_ids += sorted(frontier)
-    return tuple(member_ids)
 
 
 def list_merged_entries(session: Session, act: Actor, *, member_id: str) -> tuple[MergedEntry, ...]:

@@ -149,6 +149,35 @@ class Member(Base):
     __table_args__ = (sa.CheckConstraint("weight >= 1", name="weight"),)
 
 
+class Colleague(Base):
+    """Someone who is copied on a company's letters. Its signer is the member's contact."""
+
+    __tablename__ = "member_colleague"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), index=True)
+    name: Mapped[str] = mapped_column(sa.String(200), comment="may be empty")
+    email: Mapped[str] = mapped_column(sa.String(320), comment="as typed")
+    email_key: Mapped[str] = mapped_column(sa.String(320), comment="NFKC, casefolded")
+    title: Mapped[str] = mapped_column(sa.Text, comment="job title; may be empty")
+    language: Mapped[str] = mapped_column(sa.String(35), comment="empty if unknown")
+
+    __table_args__ = (sa.UniqueConstraint("email_key", "member_id"),)
+
+
+class EndedAccess(Base):
+    """A record that an address was removed from a company, or corrected. See `people.access`."""
+
+    __tablename__ = "ended_access"
+
+    id: Mapped[str] = mapped_column(
+        Id, primary_key=True, comment="UUIDv7; requests with a lower id have ended"
+    )
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), index=True)
+    email_key: Mapped[str] = mapped_column(sa.String(320), comment="NFKC, casefolded")
+    at: Mapped[datetime] = mapped_column(Instant)
+
+
 class Seat(Base):
     """A person's roles at a member, or at the association if ``member_id`` is null."""
 

@@ -45,3 +45,4 @@ class LetterTerms(Base):
     visibility: Mapped[str] = mapped_column(sa.String(20))
     officers_needed: Mapped[int] = mapped_column()
     message: Mapped[str] = mapped_column(sa.Text)
+    copy_colleagues: Mapped[bool | None] = mapped_column(comment="staff's choice on Review; null: not made")

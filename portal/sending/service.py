@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from typing import Final
 
 from sqlalchemy.orm import Session
@@ -93,6 +94,7 @@ def send_for_signature(
     issuers: Collection[str] | None = None,
     accept_typed_signatories: bool = True,
     pause_at_deadline: bool = False,
+    copy_colleagues: bool | None = None,
 ) -> signoffs.RoundView:
     """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
 
@@ -107,7 +109,7 @@ def send_for_signature(
     *seen* is the `Review.digest` that was displayed. *letter_options*, if given, and *order_rule* are saved
     in the campaign first. So are *issuers*, the keys of the joint issuers, which must sign besides *rule*;
     None keeps those that are marked already. See `open_round` for *accept_typed_signatories* and
-    *pause_at_deadline*.
+    *pause_at_deadline*, and `request_signatures` for *copy_colleagues*.
 
     Raises `ValidationError`, `StaleDataError` if *seen* is out of date, and `Conflict` if a readiness check
     fails or the letter was already sent on other terms.
@@ -124,8 +126,10 @@ def send_for_signature(
         return review.sent_round
     _require_current(review, seen)
     member_ids = _get_or_create_members(session, act, review.matches)
+    ask = partial(_request_signatures, message=message, about=about, copy_colleagues=copy_colleagues)
     if review.letter.supplements and (open_round := review.open_round):
-        _ask_companies(session, act, open_round, review.new_signers, member_ids, message=message, about=about)
+        _extend_roll(session, act, open_round, review.new_signers, member_ids)
+        ask(session, act, open_round, review.new_signers, member_ids)
         delete_signers(session, letter_id)
         return open_round
     campaigns.invite_members(
@@ -146,7 +150,7 @@ def send_for_signature(
         accept_typed_signatories=accept_typed_signatories,
         pause_at_deadline=pause_at_deadline,
     )
-    _request_signatures(session, act, view, review.matches, member_ids, message=message, about=about)
+    ask(session, act, view, review.matches, member_ids)
     _notify_others(session, act, review, view, note)
     delete_signers(session, letter_id)
     return view
@@ -208,6 +212,7 @@ def circulate_letter(
     message: str = "",
     deadline: datetime | None = None,
     issuers: Collection[str] | None = None,
+    copy_colleagues: bool | None = None,
 ) -> None:
     """Publish the working copy and ask the signers' companies for comments by *deadline*. No vote is opened.
 
@@ -238,7 +243,13 @@ def circulate_letter(
             for match in review.matches
         ]
         requests.request_comments(
-            session, act, letter_id=letter_id, invitees=invitees, message=message, due=deadline
+            session,
+            act,
+            letter_id=letter_id,
+            invitees=invitees,
+            message=message,
+            due=deadline,
+            copy_colleagues=copy_colleagues,
         )
         delete_signers(session, letter_id)
     for match in newcomers:
@@ -288,7 +299,13 @@ def inspect_added_signer(session: Session, act: Actor, *, round_id: str, signer:
 
 
 def add_signer(
-    session: Session, act: Actor, *, round_id: str, signer: Signer, about: str = ""
+    session: Session,
+    act: Actor,
+    *,
+    round_id: str,
+    signer: Signer,
+    about: str = "",
+    copy_colleagues: bool | None = None,
 ) -> signoffs.RollLine:
     """Add a company to an open vote and ask its signer to sign. An unknown company becomes a member.
 
@@ -301,28 +318,26 @@ def add_signer(
     (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=False)
     member_ids = _get_or_create_members(session, act, [match])
     line = signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
-    _request_signatures(session, act, view, [match], member_ids, message="", about=about)
+    _request_signatures(
+        session, act, view, [match], member_ids, message="", about=about, copy_colleagues=copy_colleagues
+    )
     return line
 
 
-def _ask_companies(
+def _extend_roll(
     session: Session,
     act: Actor,
     view: signoffs.RoundView,
     matches: Sequence[Match],
     member_ids: Mapping[str, str],
-    *,
-    message: str,
-    about: str,
 ) -> None:
-    """Ask the signers to sign in an open round, and add their companies unless they are on its roll."""
+    """Add the signers' companies to an open round, unless they are on its roll."""
     roll = {line.member_id for line in signoffs.get_roll(session, view.id)}
     for match in matches:
         if match.key not in roll:
             signoffs.add_to_roll(
                 session, act, round_id=view.id, member_id=member_ids[match.key], notify=False
             )
-    _request_signatures(session, act, view, matches, member_ids, message=message, about=about)
 
 
 def _request_signatures(
@@ -334,12 +349,19 @@ def _request_signatures(
     *,
     message: str,
     about: str,
+    copy_colleagues: bool | None,
 ) -> None:
     invitees = [
         _to_invitee(view.subject, member_ids[match.key], match.signer_with_language) for match in matches
     ]
     requests.request_signatures(
-        session, act, round_id=view.id, invitees=invitees, message=message, about=about
+        session,
+        act,
+        round_id=view.id,
+        invitees=invitees,
+        message=message,
+        about=about,
+        copy_colleagues=copy_colleagues,
     )
 
 

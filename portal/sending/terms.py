@@ -49,6 +49,7 @@ class Terms:
     is_for_signing: bool = field(default=True, compare=False)
     numbered_requests: Sequence[NumberedRequest] = ()
     """Stored with the letter. Without any, the earlier choices stay."""
+    copy_colleagues: bool | None = field(default=None, compare=False)
 
 
 def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> signoffs.RoundView:
@@ -57,7 +58,13 @@ def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments:
         # Sending lapses pending requests, and their emails offer the link if it is still open.
         links.close_link(session, act, letter_id=arguments["letter_id"])
     view = service.send_for_signature(
-        session, act, rule=terms.rule, message=terms.message, **vars(terms.vote), **arguments
+        session,
+        act,
+        rule=terms.rule,
+        message=terms.message,
+        copy_colleagues=terms.copy_colleagues,
+        **vars(terms.vote),
+        **arguments,
     )
     _save(session, act, view.letter_id, replace(terms, rule=view.chosen_rule), rounds=view.number - 1)
     return view
@@ -67,7 +74,14 @@ def circulate_on_terms(
     session: Session, act: Actor, /, *, review: Review, terms: Terms, **arguments: Any
 ) -> None:
     """Call `service.circulate_letter` with *arguments*, and store *terms* for the vote that follows."""
-    service.circulate_letter(session, act, message=terms.message, deadline=terms.vote.deadline, **arguments)
+    service.circulate_letter(
+        session,
+        act,
+        message=terms.message,
+        deadline=terms.vote.deadline,
+        copy_colleagues=terms.copy_colleagues,
+        **arguments,
+    )
     # The rule names new companies by `Match.key`. They have just become members.
     signers = [match.signer for match in review.matches]
     matches = match_signers(session, act, review.letter, signers, ask=False)
@@ -95,7 +109,13 @@ def find_case_terms(session: Session, act: Actor, *, campaign_id: str) -> Terms 
 
 def _reuse(terms: Terms, act: Actor, merged: Mapping[str, str]) -> Terms:
     rule = bind_members(terms.rule, {key: merged.get(key, key) for key in list_named_members(terms.rule)})
-    return Terms(rule, replace(terms.vote, deadline=act.at), "", is_for_signing=False)
+    return Terms(
+        rule,
+        replace(terms.vote, deadline=act.at),
+        "",
+        is_for_signing=False,
+        copy_colleagues=terms.copy_colleagues,
+    )
 
 
 def _save(session: Session, act: Actor, letter_id: str, terms: Terms, *, rounds: int) -> None:
@@ -107,7 +127,12 @@ def _save(session: Session, act: Actor, letter_id: str, terms: Terms, *, rounds:
         save_requests(session, act, letter_id=letter_id, requests=terms.numbered_requests)
     session.merge(
         LetterTerms(
-            letter_id=letter_id, rounds=rounds, rule=terms.rule, message=terms.message, **vars(terms.vote)
+            letter_id=letter_id,
+            rounds=rounds,
+            rule=terms.rule,
+            message=terms.message,
+            copy_colleagues=terms.copy_colleagues,
+            **vars(terms.vote),
         )
     )
 
@@ -121,13 +146,13 @@ def find_terms(session: Session, act: Actor, *, letter_id: str) -> Terms | None:
     row, rounds = session.get(LetterTerms, letter_id), signoffs.list_letter_rounds(session, letter_id)
     if row is not None and row.rounds == len(rounds):
         vote = signoffs.RoundTerms(row.deadline, signoffs.Visibility(row.visibility), row.officers_needed)
-        return Terms(row.rule, vote, row.message, is_for_signing=False)
+        return Terms(row.rule, vote, row.message, is_for_signing=False, copy_colleagues=row.copy_colleagues)
     if not rounds:
         return None
     latest = rounds[0]
     vote = signoffs.RoundTerms(latest.deadline, latest.visibility, latest.officers_needed)
     if row is not None:
-        return Terms(latest.chosen_rule, vote, row.message)
+        return Terms(latest.chosen_rule, vote, row.message, copy_colleagues=row.copy_colleagues)
     # The letter was not sent from Review. A message that only some signers received was not meant for all.
     messages = {
         request.message for request in requests.list_requests(session, act, round_id=latest.id).values()

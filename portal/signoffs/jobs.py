@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
 from portal import db
@@ -12,10 +13,11 @@ from portal.core.assurance import Assurance
 from portal.identity.people.service import PERSON_RENAMED_JOB
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.members import service as members
+from portal.members.people.access import ACCESS_ENDED_JOB
 from portal.members.registry.service import MEMBER_RENAMED_JOB
 from portal.members.seats.authority import request_name_verification
 from portal.signoffs.answers.company_names import request_name_confirmation
-from portal.signoffs.requests import dispatch
+from portal.signoffs.requests import dispatch, endings
 from portal.signoffs.rounds import closing, deadline_warning, progress, reminders
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import list_unissued_rounds
@@ -26,6 +28,7 @@ from portal.works import service as works
 def register_jobs(jobs: JobRegistry) -> None:
     jobs.add_handler(Lane.fast, works.LIST_SUBMITTED_JOB, confirmation.handle_list_submitted)
     jobs.add_handler(Lane.fast, MEMBER_RENAMED_JOB, _handle_member_renamed)
+    jobs.add_handler(Lane.fast, ACCESS_ENDED_JOB, partial(db.run, endings.settle_queued_ending))
     jobs.add_handler(Lane.fast, PERSON_RENAMED_JOB, _handle_person_renamed)
     jobs.add_periodic(
         Lane.fast,

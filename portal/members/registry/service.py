@@ -21,8 +21,9 @@ from portal.identity.people.email_addresses import address_key
 from portal.jobs import queue
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
 from portal.members.invitations.revocation import revoke_outdated_invitations
-from portal.members.models import Association, Member, MemberKind, Merged
+from portal.members.models import Association, Colleague, Member, MemberKind, Merged
 from portal.members.names import OrderRule, sort_members
+from portal.members.people.access import end_access
 from portal.members.registry import validation
 
 # --- Association ---
@@ -226,7 +227,8 @@ def edit_member(
 ) -> MemberView:
     """Update a member. *shown* is the digest that the form displayed.
 
-    See `create_member` for *require_reading*.
+    A new contact address ends the former one's access, and receives its letters. See `create_member` for
+    *require_reading*.
     """
     require_permission(act, Permission.member_edit)
     _validate_row(row, require_reading=require_reading)
@@ -245,7 +247,8 @@ def edit_member(
         member.proposed_names = {
             field: name for field, name in (member.proposed_names or {}).items() if name not in after
         }
-    is_new_address = address_key(row.contact_email) != address_key(member.contact_email)
+    former_email = member.contact_email
+    is_new_address = address_key(row.contact_email) != address_key(former_email)
     if is_new_address or row.contact_name not in {None, member.contact_name}:
         member.contact_changed_at = act.at
     for name, value in _to_column_values(row).items():
@@ -253,9 +256,20 @@ def edit_member(
     if is_new_address:
         member.joined_at = None
         revoke_outdated_invitations(session, act, member_id)
+        _replace_contact(session, act, member, former_email)
     session.flush()
     log.append(session, act, "members:member:edited", member.id, {"names": dict(member.names)})
     return member_view(member)
+
+
+def _replace_contact(session: Session, act: Actor, member: Member, former_email: str) -> None:
+    """End the former contact's access, unless they are now a colleague or the contact was only left blank."""
+    query = sa.select(Colleague).where(Colleague.member_id == member.id)
+    colleagues = {row.email_key: row for row in session.scalars(query)}
+    if promoted := colleagues.get(address_key(member.contact_email)):
+        session.delete(promoted)
+    if former_email and member.contact_email and address_key(former_email) not in colleagues:
+        end_access(session, act, member.id, former_email, pass_to_contact=True)
 
 
 def enqueue_rename_job(session: Session, act: Actor, member_id: str) -> None:

@@ -14,7 +14,13 @@ from portal.members.member_merge import list_company_ids
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round
-from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, select_case_letters
+from portal.signoffs.requests.models import (
+    IS_CURRENT,
+    SignatureRequest,
+    is_for_letter,
+    is_only_for_works,
+    select_case_letters,
+)
 from portal.signoffs.requests.stage import (
     Stage,
     build_round_stage,
@@ -64,11 +70,11 @@ def choose_stage(
     """Return the stage of *letter_id* if the request opens it, and otherwise the one that its links lead to.
 
     That is its own letter while that is open, else its open supplement or the newest open letter at the same
-    assurance level, else its own again. A colleague who provides the works list has only the one letter.
+    assurance level, else its own again. A colleague who only provides the works list has only the one letter.
     Pass the stage of its *own* letter if that has been loaded since the transaction's last lock.
     """
     own = own or get_request_stage(session, row)
-    if row.for_works or (own.is_open(at) and letter_id in {None, own.letter_id}):
+    if is_only_for_works(row) or (own.is_open(at) and letter_id in {None, own.letter_id}):
         return own
     stages = get_case_stages(session, own.campaign_id, row.member_id)
     if letter_id is not None and letter_id in stages:
@@ -120,7 +126,7 @@ def find_bypassed_letter_id(
 
 
 def get_letter_request(session: Session, row: SignatureRequest, letter_id: str) -> SignatureRequest:
-    """Return the same signer's request for another letter of the case, or *row* if there is none."""
+    """Return the same person's request for another letter of the case, or *row* if there is none."""
     if letter_id == get_letter_id(session, row):
         return row
     query = sa.select(SignatureRequest).where(
@@ -128,6 +134,7 @@ def get_letter_request(session: Session, row: SignatureRequest, letter_id: str) 
         SignatureRequest.member_id.in_(list_company_ids(session, row.member_id)),
         SignatureRequest.email_key == row.email_key,
         SignatureRequest.for_works == row.for_works,
+        SignatureRequest.is_copy == row.is_copy,
         IS_CURRENT,
     )
     return session.scalar(query.order_by(SignatureRequest.id.desc()).limit(1)) or row

@@ -35,11 +35,13 @@ from portal.signoffs.requests import accounts, case, former_signers, history, li
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.links import Purpose
 from portal.signoffs.requests.models import (
+    HAS_ENDED,
     IS_CURRENT,
     SignatureLink,
     SignatureRequest,
     is_for_case,
     is_for_letter,
+    is_only_for_works,
 )
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS, get_details
 from portal.signoffs.requests.stage import Stage, awaits_answer, get_letter_id, get_request_stage
@@ -61,6 +63,7 @@ class Mailing:
     about: str | None = None
     comments_due: datetime | None = None
     for_works: bool = False
+    is_copy: bool = False
 
 
 def select_current(letter_id: str, member_ids: Collection[str]) -> sa.Select[SignatureRequest]:
@@ -92,7 +95,7 @@ def lock_case(
 ) -> dict[str, list[SignatureRequest]]:
     """Lock each company's requests in the case, and return them by member id, oldest first.
 
-    Those that an earlier version replaced without revoking them are revoked now, and included.
+    Those that have ended, or that an earlier version replaced, are revoked now, and included.
     """
     merged = map_merged_ids(session)
     by_company: dict[str, list[SignatureRequest]] = {merged.get(key, key): [] for key in member_ids}
@@ -113,7 +116,7 @@ def lock_case(
 
 def find_replaced(session: Session) -> tuple[str, str] | None:
     """Return the letter and member ids of a request that an earlier version replaced without revoking."""
-    query = sa.select(SignatureRequest).where(SignatureRequest.revoked_at.is_(None), ~IS_CURRENT)
+    query = sa.select(SignatureRequest).where(SignatureRequest.revoked_at.is_(None), ~HAS_ENDED, ~IS_CURRENT)
     row = session.scalar(query.limit(1))
     return (get_letter_id(session, row), row.member_id) if row else None
 
@@ -139,14 +142,18 @@ def hand_over_replaced(session: Session, act: Actor) -> bool:
 def send_requests(
     session: Session, act: Actor, invitees: Sequence[signers.Invitee], mailing: Mailing
 ) -> None:
-    """Ask one signer per member. A member's current signer keeps the request; anyone else replaces them."""
+    """Ask one signer per member, or copy any number of colleagues.
+
+    A member's current signer keeps the request; anyone else replaces them.
+    """
     stage = mailing.stage
     existing = lock_case(session, act, stage.campaign_id, [invitee.member_id for invitee in invitees])
     by_purpose = defaultdict(list)
     for row in _build_requests(session, act, invitees, mailing):
         in_case = existing[row.member_id]
-        _end_other_signers(session, act, in_case, row)
-        _hand_over(session, act, in_case, row)
+        if not row.is_copy:
+            _end_other_signers(session, act, in_case, row)
+            _hand_over(session, act, in_case, row)
         on_letter = [old for old in in_case if not old.revoked_at and _is_same_task(session, old, row)]
         old = on_letter[-1] if on_letter else None
         if old is None or not _can_continue(old, row):
@@ -161,7 +168,8 @@ def send_requests(
                 setattr(old, column, getattr(row, column))
     for purpose, rows in by_purpose.items():
         signing_in = accounts.invite_as_needed(session, act, rows, stage, mailing.about)
-        history.recall_details(session, stage.campaign_id, rows)
+        if not mailing.is_copy:
+            history.recall_details(session, stage.campaign_id, rows)
         _store(session, act, rows)
         links.queue_request_emails(session, act, rows, stage, signing_in=signing_in, purpose=purpose)
 
@@ -220,7 +228,7 @@ def replace_request(
         row.comments_due = next((old.comments_due for old in on_letter), None)
     if not row.for_works:
         _end_other_signers(session, act, existing, row)
-    _revoke_all(session, act, [old for old in existing if old.for_works == row.for_works])
+    _revoke_all(session, act, [old for old in existing if old.for_works == row.for_works and not old.is_copy])
     accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
     history.recall_details(session, mailing.stage.campaign_id, [row])
     _store(session, act, [row])
@@ -235,7 +243,7 @@ def reissue_request(
 ) -> SignatureRequest:
     """Replace a signer's requests in the case with copies, which ends their links, codes and sessions.
 
-    *with_delegations* also ends colleagues' requests for the works list. Sends no email.
+    *with_delegations* also ends colleagues' requests for the works list, and copies. Sends no email.
     """
     existing = lock_case(session, act, stage.campaign_id, [old.member_id])[old.member_id]
     columns = (*_PERSON_COLUMNS, "member_id", "message", "comments_due", "invitation_id")
@@ -267,7 +275,9 @@ def email_link(session: Session, act: Actor, row: SignatureRequest) -> None:
 
 def choose_purpose(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> Purpose:
     """Return whether a single email should request an action or only deliver a link."""
-    needs_action = stage.is_open(act.at) if row.for_works else awaits_answer(session, act, row, stage)
+    needs_action = (
+        stage.is_open(act.at) if is_only_for_works(row) else awaits_answer(session, act, row, stage)
+    )
     return Purpose.ask if needs_action else Purpose.link
 
 
@@ -296,8 +306,9 @@ def _revoke_all(session: Session, act: Actor, rows: Sequence[SignatureRequest]) 
 
 
 def _is_same_task(session: Session, old: SignatureRequest, row: SignatureRequest) -> bool:
-    is_same_role = (old.member_id, old.for_works) == (row.member_id, row.for_works)
-    return is_same_role and get_letter_id(session, old) == row.letter_id
+    is_same_role = (old.member_id, old.for_works, old.is_copy) == (row.member_id, row.for_works, row.is_copy)
+    is_same_reader = not row.is_copy or old.email_key == row.email_key
+    return is_same_role and is_same_reader and get_letter_id(session, old) == row.letter_id
 
 
 def _end_other_signers(
@@ -306,9 +317,11 @@ def _end_other_signers(
     """Revoke the requests of any signer other than that of *row*, and what they delegated."""
     current = (old for old in existing if not old.for_works and not old.revoked_at)
     member_ids = {old.member_id for old in current if not is_same_person(old, row)}
-    _revoke_all(session, act, [old for old in existing if old.member_id in member_ids])
-    for old in existing:
-        if act.is_staff and old.member_id in member_ids and old.email_key != row.email_key:
+    _revoke_all(session, act, [old for old in existing if old.is_copy and old.email_key == row.email_key])
+    replaced = [old for old in existing if old.member_id in member_ids and not old.is_copy]
+    _revoke_all(session, act, replaced)
+    for old in replaced:
+        if act.is_staff and old.email_key != row.email_key:
             former_signers.remove_replaced_user(session, act, old, row)
             sent = sa.select(SignatureLink.sent_at).join(SignatureRequest)
             clear_initial_contact(
@@ -324,24 +337,37 @@ def _hand_over(
 
     Returns the new requests by the ids of those that they replace. Sends no email.
     """
-    latest = {(get_letter_id(session, old), old.member_id): old for old in existing if not old.for_works}
+    latest = _select_latest(session, [old for old in existing if not old.for_works])
+    revoked = [old for old in latest if old.revoked_at and not _is_same_task(session, old, row)]
     person = {name: getattr(row, name) for name in _PERSON_COLUMNS}
-    copies = {
+    return repeat_requests(session, act, revoked, for_works=False, **person)
+
+
+def _select_latest(session: Session, rows: Sequence[SignatureRequest]) -> list[SignatureRequest]:
+    return list({(get_letter_id(session, row), row.member_id): row for row in rows}.values())
+
+
+def repeat_requests(
+    session: Session, act: Actor, revoked: Sequence[SignatureRequest], **columns: object
+) -> dict[str, SignatureRequest]:
+    """Store a request with *columns* for each letter and member record of the *revoked* ones.
+
+    Returns the new requests by the ids of those that they replace. Sends no email.
+    """
+    repeated = {
         old.id: _new_request(
             act,
             get_request_stage(session, old),
             member_id=old.member_id,
-            for_works=False,
             message=old.message,
             comments_due=old.comments_due,
-            **person,
+            **columns,
         )
-        for old in latest.values()
-        if old.revoked_at and not _is_same_task(session, old, row)
+        for old in _select_latest(session, revoked)
     }
-    if copies:
-        _store(session, act, list(copies.values()))
-    return copies
+    if repeated:
+        _store(session, act, list(repeated.values()))
+    return repeated
 
 
 def _build_requests(
@@ -350,16 +376,17 @@ def _build_requests(
     """Validate the input and return unsaved requests. An account's own language takes precedence."""
     default_language, rows = members.get_association(session).language, []
     reader_id = invitees[0].member_id if len(invitees) == 1 else None
-    if act.is_staff:
+    if act.is_staff and not mailing.is_copy:  # A copy repeats the message that its signer was sent.
         require_shareable(session, mailing.stage.campaign_id, "message", mailing.message, reader_id, act=act)
     for invitee in invitees:
-        person = _validate(session, invitee, mailing.message)
+        person = _validate(session, invitee, mailing)
         candidates = (person and person.language, invitee.language, default_language)
         row = _new_request(
             act,
             mailing.stage,
             member_id=invitee.member_id,
             for_works=mailing.for_works,
+            is_copy=mailing.is_copy,
             name=invitee.name.strip(),
             email=invitee.email.strip(),
             email_key=address_key(invitee.email),
@@ -373,11 +400,12 @@ def _build_requests(
     return rows
 
 
-def _validate(session: Session, invitee: signers.Invitee, message: str) -> identity.PersonView | None:
+def _validate(session: Session, invitee: signers.Invitee, mailing: Mailing) -> identity.PersonView | None:
     """Raise `ValidationError` for invalid input, and otherwise return the address's account, if any."""
-    errors = {"name": get_invitee_name_error(invitee.name), "email": get_email_error(invitee.email)}
+    name_error = None if mailing.is_copy else get_invitee_name_error(invitee.name)
+    errors = {"name": name_error, "email": get_email_error(invitee.email)}
     details = ((key, value, SIGNER_DETAILS[key].max_length) for key, value in get_details(invitee).items())
-    for field, text, limit in (("message", message, MAX_MESSAGE), *details):
+    for field, text, limit in (("message", mailing.message, MAX_MESSAGE), *details):
         if len(text) > limit:
             errors[field] = msg("Enter no more than %(n)s characters.", n=limit)
     person = None if errors["email"] else identity.find_person(session, invitee.email)
@@ -407,4 +435,5 @@ def _store(session: Session, act: Actor, rows: Sequence[SignatureRequest]) -> No
     session.flush()
     for row in rows:
         payload = {"round": row.round_id, "member": row.member_id, "for_works": row.for_works}
-        log.append(session, act, "signoffs:request:sent", row.id, {**payload, "letter": row.letter_id})
+        payload |= {"letter": row.letter_id, **({"is_copy": True} if row.is_copy else {})}
+        log.append(session, act, "signoffs:request:sent", row.id, payload)

@@ -31,6 +31,7 @@ class SignatureRequestView:
     """Whether too many wrong codes were entered. Only a resend unlocks it."""
     signer_fields: Mapping[str, Any] = field(default_factory=dict, compare=False)
     """The values with which to put this person on a signer list again."""
+    is_copy: bool = False
 
 
 @dataclass(frozen=True)
@@ -67,6 +68,9 @@ class LinkView:
     """The letter that the link was sent for, if a different, open one is shown."""
     may_have_title: bool = False
     suggested_title: str = ""
+    is_copy: bool = False
+    signer_name: str = ""
+    """For a colleague who is copied, the person whose signature is needed."""
 
     @property
     def round_id(self) -> str | None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
@@ -23,14 +23,16 @@ from portal.drafting.text.document import check_text
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members.member_merge import get_company_id
+from portal.signoffs import tally
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import case, links
-from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.models import SignatureRequest, is_only_for_works
 from portal.signoffs.requests.signer_fields import JOB_TITLE
 from portal.signoffs.requests.stage import Stage
 
 MAX_TITLE = JOB_TITLE.max_length
 """Maximum length of a job title, in characters."""
+_LIST_PERMISSIONS: Final = (Permission.works_upload, Permission.works_edit, Permission.works_submit)
 
 
 @dataclass(frozen=True)
@@ -69,9 +71,11 @@ def find_granted_role(
         stage.round_id,
         stage.campaign_id,
         stage.letter_id,
-        row.for_works,
+        is_only_for_works(row),
         stage.for_supporter,
         bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, row, stage) if uses_link else None,
+        is_copy=row.is_copy,
+        denied=_list_denied(session, act, row, stage),
     )
     asked = case.get_letter_request(session, row, stage.letter_id)
     title = asked.title if asked.declared_at else ""
@@ -85,6 +89,20 @@ def find_granted_role(
         title,
         name,
     )
+
+
+def _list_denied(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> frozenset[Permission]:
+    """Stop a colleague who is copied from preparing an answer, or changing a list that has been signed."""
+    if not row.is_copy:
+        return frozenset()
+    stages = case.get_case_stages(session, stage.campaign_id, row.member_id).values()
+    has_signed = any(
+        answer.approves
+        for one in stages
+        if one.round and (one.letter_id == stage.letter_id or one.is_open(act.at))
+        for answer in tally.get_member_signoff(session, one.round.id, one.entry_id or "", act.at).values()
+    )
+    return frozenset({Permission.answer_prepare, *(_LIST_PERMISSIONS if has_signed else ())})
 
 
 def _is_strong_enough(

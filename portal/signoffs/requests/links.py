@@ -27,7 +27,8 @@ from portal.signoffs.models import RollEntry
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import case, tokens
 from portal.signoffs.requests.dto import LinkView
-from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest
+from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_only_for_works
+from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.stage import Stage, get_request_stage
 from portal.signoffs.rounds.frame import list_issuer_ids
 
@@ -92,7 +93,7 @@ def _has_recent_deadline(session: Session, act: Actor, row: SignatureRequest, ow
     """Return True if the deadline of a letter that the request opens keeps its links valid."""
     if _is_recent(act, _get_deadline(own, row)):
         return True
-    return not row.for_works and any(
+    return not is_only_for_works(row) and any(
         _is_recent(act, _get_deadline(stage, case.get_letter_request(session, row, letter_id)))
         for letter_id, stage in case.get_case_stages(session, own.campaign_id, row.member_id).items()
     )
@@ -208,7 +209,9 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
         may_have_title=row.may_have_title,
         suggested_title=row.suggested_title or "",
         sent_by_name=get_sender_name(session, row),
-        for_works=row.for_works,
+        for_works=is_only_for_works(row),
+        is_copy=row.is_copy,
+        signer_name=_name_signers(session, stage, [row]).get(row.member_id, ""),
         assurance=stage.assurance,
         needs_sign_in=must_sign_in,
         awaits_enrolment=can_enrol,
@@ -220,6 +223,13 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
         bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, linked, stage),
         needs_invitation=must_sign_in and not can_enrol and not signers.has_account(session, row.email),
     )
+
+
+def _name_signers(session: Session, stage: Stage, rows: Sequence[SignatureRequest]) -> dict[str, str]:
+    """Return the name of the signer of each member whose colleague is copied by one of *rows*."""
+    member_ids = {row.member_id for row in rows if row.is_copy}
+    people = list_letter_signers(session, stage.letter_id, member_ids) if member_ids else {}
+    return {member_id: person.person_name for member_id, person in people.items()}
 
 
 def mask_email(email: str) -> str:
@@ -266,6 +276,7 @@ def queue_request_emails(
         return
     member_names = members.member_names(session, [row.member_id for row in rows])
     senders = identity.get_people(session, {row.sent_by for row in rows if row.sent_by})
+    signer_names = _name_signers(session, stage, rows)
     shared_context, messages = _describe_stage(session, stage, purpose), []
     for row, (link_id, path) in zip(rows, _create_links(session, act, rows), strict=True):
         deadline = _get_deadline(stage, row)
@@ -285,7 +296,8 @@ def queue_request_emails(
                     "member": dict(member_names[row.member_id]),
                     "message": row.message,
                     "sender": senders[row.sent_by].name if row.sent_by else "",
-                    "for_works": row.for_works,
+                    "for_works": is_only_for_works(row),
+                    **({"signer": signer_names.get(row.member_id, "")} if row.is_copy else {}),
                     "needs_sign_in": row.id in signing_in,
                     "is_issuer": stage.round is not None
                     and row.member_id in list_issuer_ids(stage.round.frame),

@@ -81,7 +81,7 @@ def open_session(session: Session, act: Actor, *, email: str) -> identity.Sessio
 
 
 def _find_recipient(session: Session, email: str) -> _Recipient | None:
-    """Return the signer or member's contact at this address, unless a code is not enough for them."""
+    """Return the signer, contact or colleague at this address, unless a code is not enough for them."""
     person = identity.find_person(session, email)
     if not accepts_codes(session) or (person and not _is_same_mailbox(person.email, email)):
         return None
@@ -97,9 +97,10 @@ def _find_recipient(session: Session, email: str) -> _Recipient | None:
 
 
 def _list_requests(session: Session, email: str) -> list[tuple[SignatureRequest, str]]:
-    """Return the address's requests to sign, current or not, with their campaign ids, newest first."""
+    """Return the address's requests to sign and copies, current or not, with their cases, newest first."""
     query = sa.select(SignatureRequest, CASE_ID).where(
-        SignatureRequest.email_key == address_key(email), ~SignatureRequest.for_works
+        SignatureRequest.email_key == address_key(email),
+        ~SignatureRequest.for_works | SignatureRequest.is_copy,
     )
     rows = session.execute(query.order_by(SignatureRequest.id.desc()))
     return [(row, campaign_id) for row, campaign_id in rows if _is_same_mailbox(row.email, email)]
@@ -124,21 +125,27 @@ def find_roles(
     opened with a code is limited to the companies of which the person is a user.
     """
     requests = _list_requests(session, user.email)
-    replaced = {
-        (case_id, get_company_id(session, row.member_id))
-        for row, case_id in requests
-        if row.revoked_at is not None and row.revoked_at >= user.created_at
-    }
+    revoked = [pair for pair in requests if pair[0].revoked_at and pair[0].revoked_at >= user.created_at]
     granted = (
         find_granted_role(session, act, request_id=row.id, user=user, letter_id=letter_id)
         for row, case_id in requests
         if campaign_id in {None, case_id}
+        and not any(key == case_id and _ends_sessions(session, old, row) for old, key in revoked)
     )
-    roles = [role for role in granted if role and (role.grant.campaign_id, role.member_id) not in replaced]
+    roles = [role for role in granted if role]
     if is_mailbox_session(user.factors):
         return roles
     own_ids = {seat.member_id for seat in members.list_person_seats(session, user.person_id)}
     return [role for role in roles if role.member_id in own_ids]
+
+
+def _ends_sessions(session: Session, old: SignatureRequest, row: SignatureRequest) -> bool:
+    """Return True if revoking *old* also keeps earlier sessions from using *row*, in the same case.
+
+    It does not for a colleague who has become the signer, or a signer who handed over and stays copied.
+    """
+    is_replacement = old.is_copy == row.is_copy or (row.is_copy and row.sent_by_staff)
+    return is_replacement and get_company_id(session, old.member_id) == get_company_id(session, row.member_id)
 
 
 def list_roles(session: Session, act: Actor, *, token: str) -> list[GrantedRole]:

@@ -9,13 +9,15 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
 from portal.db import Base, Id, Instant
+from portal.members.people.access import has_ended
 from portal.signoffs.models import Round
 
 
 class SignatureRequest(Base):
-    """A request to one person to act for a member on one letter, or only to provide its works list.
+    """A request to one person to sign a letter for a member, to provide its works list, or to be copied.
 
-    A signer's requests in a case open all its letters, and end together. Select them with `IS_CURRENT`.
+    Only a signer's request has ``for_works`` false. A signer's or a copied colleague's requests in a case
+    open all its letters, and end together. Select them with `IS_CURRENT`.
 
     It lasts through every stage of the letter. ``round_id``, ``message`` and ``sent_*`` describe the last
     time that it was sent. Version 0.2 wrote one row per round and no ``letter_id``, so select with
@@ -31,6 +33,11 @@ class SignatureRequest(Base):
     round_id: Mapped[str | None] = mapped_column(Id, comment="null while comments are requested")
     member_id: Mapped[str] = mapped_column(Id, index=True)
     for_works: Mapped[bool] = mapped_column(comment="true: may provide the works list, but not sign")
+    is_copy: Mapped[bool] = mapped_column(
+        server_default=sa.false(),
+        default=False,
+        comment="a colleague who is copied; for_works is then true as well",
+    )
     name: Mapped[str] = mapped_column(sa.String(200))
     email: Mapped[str] = mapped_column(sa.String(320))
     email_key: Mapped[str] = mapped_column(sa.String(320), index=True)
@@ -70,8 +77,8 @@ class SignatureRequest(Base):
             "member_id",
             "for_works",
             unique=True,
-            sqlite_where=sa.text("revoked_at IS NULL"),
-            postgresql_where=sa.text("revoked_at IS NULL"),
+            sqlite_where=sa.text("revoked_at IS NULL AND NOT is_copy"),
+            postgresql_where=sa.text("revoked_at IS NULL AND NOT is_copy"),
         ),
         sa.Index(
             "uq_signature_request_letter",
@@ -79,10 +86,24 @@ class SignatureRequest(Base):
             "member_id",
             "for_works",
             unique=True,
-            sqlite_where=sa.text("revoked_at IS NULL"),
-            postgresql_where=sa.text("revoked_at IS NULL"),
+            sqlite_where=sa.text("revoked_at IS NULL AND NOT is_copy"),
+            postgresql_where=sa.text("revoked_at IS NULL AND NOT is_copy"),
+        ),
+        sa.Index(
+            "uq_signature_request_copy",
+            "letter_id",
+            "member_id",
+            "email_key",
+            unique=True,
+            sqlite_where=sa.text("revoked_at IS NULL AND is_copy"),
+            postgresql_where=sa.text("revoked_at IS NULL AND is_copy"),
         ),
     )
+
+
+def is_only_for_works(row: SignatureRequest) -> bool:
+    """Return True if the person was asked for the works list of one letter, and gains nothing more."""
+    return row.for_works and not row.is_copy
 
 
 def is_for_letter(letter_id: str | sa.ScalarSelect[str]) -> sa.ColumnElement[bool]:
@@ -136,6 +157,7 @@ def _is_replaced() -> sa.ColumnElement[bool]:
     signer, later = row.alias("asked_signer"), row.alias("later_signer")
     is_delegated = sa.and_(
         row.c.for_works,
+        ~row.c.is_copy,
         signer.c.id < row.c.id,
         signer.c.revoked_at.is_(None),
         _select_letter(signer) == _select_letter(row),
@@ -161,8 +183,10 @@ def _is_replaced() -> sa.ColumnElement[bool]:
     return query.correlate_except(signer, later).exists()
 
 
-IS_CURRENT: Final = SignatureRequest.revoked_at.is_(None) & ~_is_replaced()
-"""The condition that a request has not been revoked, and that its signer has not been replaced."""
+HAS_ENDED: Final = has_ended(SignatureRequest.member_id, SignatureRequest.email_key, SignatureRequest.id)
+"""The condition that a request's address was later removed from the company, or corrected."""
+IS_CURRENT: Final = SignatureRequest.revoked_at.is_(None) & ~HAS_ENDED & ~_is_replaced()
+"""The condition that a request has not been revoked or ended, and that its signer has not been replaced."""
 CASE_ID: Final = _select_case(SignatureRequest.__table__)
 """The id of a request's campaign."""
 

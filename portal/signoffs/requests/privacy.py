@@ -33,6 +33,7 @@ class RequestedPerson:
     letter_id: str | None = None
     sent_at: datetime | None = None
     for_works: bool = False
+    is_copy: bool = False
 
 
 def list_requested_people(
@@ -40,7 +41,7 @@ def list_requested_people(
 ) -> list[RequestedPerson]:
     """Return an entry for each request, revoked or not, newest first. The caller must check permissions."""
     row = SignatureRequest
-    query = sa.select(row.id, row.name, row.email, row.member_id, row.sent_at, row.for_works)
+    query = sa.select(row.id, row.name, row.email, row.member_id, row.sent_at, row.for_works, row.is_copy)
     query = query.where(~row.email_key.endswith(f"@{ERASED_DOMAIN}")).order_by(
         row.sent_at.desc(), row.id.desc()
     )

@@ -88,7 +88,10 @@ def _select_current(for_works: bool) -> sa.Select[Any]:
     disabled = sa.select(sa.func.lower(person.c.email)).where(person.c.disabled)
     return (
         sa.select(SignatureRequest.__table__)
-        .where(SignatureRequest.for_works if for_works else ~SignatureRequest.for_works)
+        .where(
+            SignatureRequest.for_works if for_works else ~SignatureRequest.for_works,
+            ~SignatureRequest.is_copy,
+        )
         .where(IS_CURRENT, SignatureRequest.email_key.not_in(disabled))
         .order_by(SignatureRequest.id.desc())
     )

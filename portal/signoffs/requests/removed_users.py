@@ -15,7 +15,7 @@ from portal.members.dto import SeatView
 from portal.members.member_merge import list_company_ids
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.former_signers import filter_own_requests
-from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.models import SignatureRequest, is_only_for_works
 from portal.signoffs.requests.stage import get_letter_id
 
 
@@ -39,5 +39,5 @@ def revoke_user_requests(session: Session, act: Actor, seat: SeatView) -> None:
         own = [row for row in filter_own_requests(by_case[campaign_id], seat) if not row.revoked_at]
         is_signer = any(not row.for_works for row in own)
         for row in current:
-            if row in own or (is_signer and row.for_works):
+            if row in own or (is_signer and is_only_for_works(row)):
                 dispatch.revoke(session, act, row)

@@ -26,7 +26,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.invitations import signers
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry, Round, is_supporter_id
-from portal.signoffs.requests import accounts, case, dispatch, links, tokens
+from portal.signoffs.requests import accounts, case, copies, dispatch, links, tokens
 from portal.signoffs.requests.codes import MAX_WRONG_CODES, send_code
 from portal.signoffs.requests.dispatch import MAX_MESSAGE, Mailing
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
@@ -39,6 +39,7 @@ from portal.signoffs.requests.models import (
     is_for_case,
     is_for_letter,
     is_for_round,
+    is_only_for_works,
 )
 from portal.signoffs.requests.signer_fields import get_signer_fields
 from portal.signoffs.requests.stage import (
@@ -90,19 +91,23 @@ def request_signature(
     title: str = "",
     about: str | None = None,
     letter_id: str | None = None,
+    keep_copied: bool = False,
 ) -> SignatureRequestView:
     """Make a person the member's signer in a letter's case, and end the earlier one's links and sessions.
 
     Name the letter by *letter_id* or by any of its rounds. Staff may do this at every stage, and the member's
     current signer while the stage is open. At Strict assurance, a person who is not yet a signatory is also
     invited as one, which needs the permission and step-up of any invitation. *about* is the binding of that
-    step-up if one proof covers several signers.
+    step-up if one proof covers several signers. With *keep_copied*, the earlier signer stays copied.
 
     Raises `ValidationError` for an invalid name or address, and `Conflict` if a signer acts too late.
     """
     stage = _lock_member(session, act, round_id, letter_id, member_id)
     invitee = signers.Invitee(member_id, name, email, language or "", title)
+    earlier = session.scalars(dispatch.select_in_case(session, stage.campaign_id, member_id)).all()
     row = dispatch.replace_request(session, act, invitee, Mailing(stage, message, about))
+    if keep_copied:
+        copies.keep_copied(session, act, earlier, row)
     return _to_views(session, [row])[member_id]
 
 
@@ -114,11 +119,12 @@ def request_signatures(
     invitees: Sequence[signers.Invitee],
     message: str = "",
     about: str | None = None,
+    copy_colleagues: bool | None = None,
 ) -> None:
     """Ask one person per member to sign in an open round. Staff only.
 
     Someone who was asked at an earlier stage of the letter keeps their links, sessions and job title. Anyone
-    else replaces the member's signer, as in `request_signature`.
+    else replaces the member's signer, as in `request_signature`. See `send_copies` for *copy_colleagues*.
     """
     require_permission(act, Permission.round_remind)
     _lock_campaign(session, round_id, None)
@@ -128,7 +134,7 @@ def request_signatures(
     roll = session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id))
     if not {invitee.member_id for invitee in invitees} <= set(roll):
         raise NotFound
-    dispatch.send_requests(session, act, invitees, Mailing(stage, message, about))
+    _send(session, act, invitees, Mailing(stage, message, about), copy_colleagues=copy_colleagues)
 
 
 def request_comments(
@@ -139,6 +145,7 @@ def request_comments(
     invitees: Sequence[signers.Invitee],
     message: str = "",
     due: datetime | None = None,
+    copy_colleagues: bool | None = None,
 ) -> None:
     """Like `request_signatures`, for comments on the latest revision by members invited to its campaign.
 
@@ -149,7 +156,20 @@ def request_comments(
     stage = build_draft_stage(session, drafting.lock_letter(session, letter_id))
     if not stage.takes_comments:
         raise Conflict(msg("This letter has already been sent for signature."))
-    dispatch.send_requests(session, act, invitees, Mailing(stage, message, comments_due=due))
+    _send(session, act, invitees, Mailing(stage, message, comments_due=due), copy_colleagues=copy_colleagues)
+
+
+def _send(
+    session: Session,
+    act: Actor,
+    invitees: Sequence[signers.Invitee],
+    mailing: Mailing,
+    *,
+    copy_colleagues: bool | None,
+) -> None:
+    dispatch.send_requests(session, act, invitees, mailing)
+    member_ids = [invitee.member_id for invitee in invitees]
+    copies.send_copies(session, act, member_ids, mailing, copy_colleagues=copy_colleagues)
 
 
 def request_works(
@@ -179,13 +199,16 @@ def resend_request(
 ) -> SignatureRequestView:
     """Send the signer a new link, and end the old links, codes, sessions and delegations in the case.
 
-    This also unlocks the request, and invites a signer who now needs an account.
+    This also unlocks the request, and invites a signer who now needs an account. Copied colleagues get
+    new links too.
     """
     require_permission(act, Permission.round_remind)
     _lock_campaign(session, round_id, letter_id)
     old, stage = _lock_current(session, act, round_id, letter_id, member_id)
+    earlier = session.scalars(dispatch.select_in_case(session, stage.campaign_id, member_id)).all()
     row = dispatch.reissue_request(session, act, old, stage, with_delegations=True)
     dispatch.email_link(session, act, row)
+    copies.reissue_copies(session, act, earlier)
     return _to_views(session, [row])[member_id]
 
 
@@ -270,7 +293,7 @@ def get_granted_request(session: Session, act: Actor) -> SignatureRequestView:
 
 
 def _select_current(for_works: bool) -> sa.Select[SignatureRequest]:
-    query = sa.select(SignatureRequest).where(SignatureRequest.for_works == for_works, IS_CURRENT)
+    query = sa.select(SignatureRequest).filter_by(for_works=for_works, is_copy=False).where(IS_CURRENT)
     return query.order_by(SignatureRequest.sent_at, SignatureRequest.id)
 
 
@@ -375,7 +398,8 @@ def _to_views(session: Session, rows: Iterable[SignatureRequest]) -> dict[str, S
             title=row.title,
             sent_at=row.sent_at,
             sent_by_name=senders[row.sent_by].name if row.sent_by else "",
-            for_works=row.for_works,
+            for_works=is_only_for_works(row),
+            is_copy=row.is_copy,
             comments_due=row.comments_due,
             is_locked=row.wrong_codes >= MAX_WRONG_CODES,
             # Suggesting a title that only the signer entered would let the link reveal that they answered.
@@ -421,7 +445,7 @@ def renew_link(session: Session, act: Actor, *, token: str, secrets: Secrets = (
 
 
 def _get_current_request(session: Session, token: str, secrets: Secrets) -> SignatureRequest:
-    """Return the current request of the person that the token was sent to, in the same role and case."""
+    """Return the current request of the person that the token was sent to, in the same case."""
     request_id = links.find_request_id(session, token)
     if request_id is None and secrets:
         _, request_id = tokens.read_download_token(secrets, token)
@@ -430,6 +454,6 @@ def _get_current_request(session: Session, token: str, secrets: Secrets) -> Sign
         letter = drafting.load_letter(session, get_letter_id(session, old))
         current = session.scalars(dispatch.select_in_case(session, letter.campaign_id, old.member_id))
         for row in reversed(current.all()):
-            if row.for_works == old.for_works and dispatch.is_same_person(row, old):
+            if is_only_for_works(row) == is_only_for_works(old) and dispatch.is_same_person(row, old):
                 return case.get_letter_request(session, row, letter.id)
     raise NotFound

@@ -49,6 +49,7 @@ def replace_signers(
     name: str,
     email: str,
     about: str,
+    keep_copied: bool = False,
 ) -> service.SignatureRequestView:
     """Call `request_signature` in each case, keeping its language and message. Return the last request.
 
@@ -70,5 +71,6 @@ def replace_signers(
                 session, signer.stage.campaign_id, old.message if old else "", member_id
             ),
             about=about,
+            keep_copied=keep_copied,
         )
     return request

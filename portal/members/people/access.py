@@ -1,0 +1,67 @@
+"""End an email address's access to a company. Every page, import and API call does so through `end_access`.
+
+Signature requests belong to a higher layer. Their `IS_CURRENT` reads the ending through `has_ended`, so
+links, codes and sessions stop working at once. A job then revokes the requests and passes them on.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.core.actor import Actor
+from portal.core.ids import new_id
+from portal.identity.people.email_addresses import address_key
+from portal.jobs import queue
+from portal.members.invitations.revocation import revoke_locked_invitation
+from portal.members.merged_entries import list_with_merged
+from portal.members.models import EndedAccess, Invitation, InvitationState
+
+ACCESS_ENDED_JOB: Final = "signoffs.settle_ended_access"
+
+
+def end_access(
+    session: Session, act: Actor, member_id: str, email: str, *, pass_to_contact: bool = False
+) -> None:
+    """End the address's links, codes, code sessions and invitations for the company, in every case.
+
+    Its account, if any, is not affected, and it can be sent new requests. With *pass_to_contact*, the worker
+    gives the letters for which it was the signer to whoever is then the company's contact. The caller must
+    check permissions.
+    """
+    key, member_ids = address_key(email), list_with_merged(session, member_id)
+    endings = [EndedAccess(id=new_id(), member_id=entry, email_key=key, at=act.at) for entry in member_ids]
+    session.add_all(endings)
+    session.flush()
+    invitations = sa.select(Invitation).filter_by(
+        member_id=member_id, email_key=key, state=InvitationState.pending
+    )
+    for invitation in session.scalars(invitations.with_for_update()).all():
+        revoke_locked_invitation(session, act, invitation)
+    ending_id = endings[0].id
+    payload = {"ending_id": ending_id, "pass_to_contact": pass_to_contact, "by": act.person_id}
+    queue.enqueue_job(session, ACCESS_ENDED_JOB, f"{ACCESS_ENDED_JOB}:{ending_id}", payload, act.at)
+    log.append(session, act, "members:access:ended", member_id, {"ending": ending_id})
+
+
+def has_ended(
+    member_id: sa.SQLColumnExpression[Any],
+    email_key: sa.SQLColumnExpression[Any],
+    since_id: sa.SQLColumnExpression[Any],
+) -> sa.Exists:
+    """Return the condition that the address's access to the member ended after *since_id* was generated."""
+    is_later = (
+        EndedAccess.member_id == member_id,
+        EndedAccess.email_key == email_key,
+        EndedAccess.id > since_id,
+    )
+    return sa.select(EndedAccess.id).where(*is_later).correlate_except(EndedAccess).exists()
+
+
+def find_ending(session: Session, ending_id: str) -> tuple[str, str] | None:
+    """Return the member id and address key of an ending, or None if the person has been erased since."""
+    row = session.get(EndedAccess, ending_id)
+    return (row.member_id, row.email_key) if row else None

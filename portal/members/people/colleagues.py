@@ -1,0 +1,39 @@
+"""Read the colleagues whom companies have copied on their letters. The caller checks access."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.members.models import Colleague
+
+MAX_COLLEAGUES: Final = 10
+
+
+@dataclass(frozen=True)
+class CompanyPerson:
+    """A company's signer or one of its colleagues. Only ``email`` is required."""
+
+    email: str
+    name: str = ""
+    title: str = ""
+    language: str = ""
+
+
+def list_colleagues(
+    session: Session, member_ids: Collection[str] | None = None
+) -> dict[str, list[CompanyPerson]]:
+    """Return the colleagues of these members, or of all, by member id and in the order they were added."""
+    query = sa.select(Colleague).order_by(Colleague.id)
+    if member_ids is not None:
+        query = query.where(Colleague.member_id.in_(member_ids))
+    colleagues: dict[str, list[CompanyPerson]] = {}
+    for row in session.scalars(query):
+        colleagues.setdefault(row.member_id, []).append(
+            CompanyPerson(row.email, row.name, row.title, row.language)
+        )
+    return colleagues

@@ -1,0 +1,130 @@
+"""Revoke the requests of an address whose access to a company has ended, and pass its letters on.
+
+The requests stopped working when `portal.members.people.access.end_access` was called. The worker settles
+each ending, unless the page or API call that caused it has already done so.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.campaigns.service import lock_campaign
+from portal.core.actor import Actor
+from portal.core.assurance import Assurance
+from portal.identity.people.email_addresses import address_key
+from portal.members import service as members
+from portal.members.member_merge import get_company_id, list_company_ids
+from portal.members.people.access import find_ending
+from portal.members.people.colleagues import CompanyPerson
+from portal.signoffs.requests import accounts, case, copies, dispatch
+from portal.signoffs.requests.models import CASE_ID, HAS_ENDED, SignatureRequest, is_only_for_works
+
+
+def settle_ending(
+    session: Session,
+    act: Actor,
+    *,
+    member_id: str,
+    email_key: str,
+    successor: CompanyPerson | None = None,
+    campaign_ids: Collection[str] | None = None,
+    about: str | None = None,
+) -> None:
+    """Revoke the address's ended requests, and give *successor* their part in all cases or those given.
+
+    The successor is emailed only about letters that are open. A signer who needs an invitation with a role is
+    appointed only if *about* is the binding of the actor's step-up proof; Status otherwise shows that the
+    company has no signer. Idempotent. The caller must check permissions.
+    """
+    query = sa.select(SignatureRequest, CASE_ID).where(
+        SignatureRequest.member_id.in_(list_company_ids(session, member_id)),
+        SignatureRequest.email_key == email_key,
+        SignatureRequest.revoked_at.is_(None),
+        HAS_ENDED,
+    )
+    for campaign_id in sorted({case_id for _, case_id in session.execute(query)}):
+        lock_campaign(session, campaign_id)
+        in_case = query.where(CASE_ID == campaign_id).order_by(SignatureRequest.id)  # noqa: SIM300 - SQL
+        ended = session.scalars(in_case).all()
+        others = dispatch.lock_case(session, act, campaign_id, [member_id])[member_id]
+        signing = [row for row in ended if not row.for_works]
+        for row in others:
+            if signing and is_only_for_works(row):  # As when staff change the signer.
+                dispatch.revoke(session, act, row)
+        if successor and (campaign_ids is None or campaign_id in campaign_ids):
+            passed = signing or [row for row in ended if row.is_copy] or ended
+            _pass_on(session, act, passed, others, successor, about)
+
+
+def _pass_on(
+    session: Session,
+    act: Actor,
+    ended: Sequence[SignatureRequest],
+    others: Sequence[SignatureRequest],
+    person: CompanyPerson,
+    about: str | None,
+) -> None:
+    """Give *person* requests like the *ended* ones, which are of one kind. *others* are the company's."""
+    if not ended or not copies.can_be_asked(session, person.email):
+        return
+    old, key = ended[-1], address_key(person.email)
+    own = [row for row in others if row.email_key == key and not (row.revoked_at or is_only_for_works(row))]
+    if (own and old.for_works) or (about is None and _needs_step_up(session, act.at, old)):
+        return
+    for row in own:
+        if row.is_copy:
+            dispatch.revoke(session, act, row)
+    rows = dispatch.repeat_requests(
+        session,
+        act,
+        ended,
+        for_works=old.for_works,
+        is_copy=old.is_copy,
+        name=person.name or old.name,
+        email=person.email,
+        email_key=key,
+        language=person.language or old.language,
+        title=person.title,
+        may_have_title=bool(person.title),
+        suggested_title=person.title,
+    )
+    stage = case.choose_stage(session, act.at, rows[old.id])
+    if stage.is_open(act.at):
+        row = case.get_letter_request(session, rows[old.id], stage.letter_id)
+        accounts.invite_as_needed(session, act, [row], stage, about)
+        dispatch.email_link(session, act, row)
+
+
+def _needs_step_up(session: Session, at: datetime, row: SignatureRequest) -> bool:
+    stage = case.choose_stage(session, at, row)
+    has_rule = stage.assurance is Assurance.strict or (
+        not row.for_works and accounts.has_two_person_rule(session)
+    )
+    return has_rule and stage.is_open(at)
+
+
+def settle_queued_ending(session: Session, act: Actor, payload: Mapping[str, Any]) -> None:
+    """Run `ACCESS_ENDED_JOB`. New requests name whoever changed the contact as their sender.
+
+    The contact is read now, because a second correction may have followed the first.
+    """
+    if (ending := find_ending(session, payload["ending_id"])) is None:
+        return
+    member_id, email_key = ending
+    member = members.load_member(session, get_company_id(session, member_id))
+    contact = CompanyPerson(
+        member.contact_email, member.contact_name, member.contact_title, member.contact_language
+    )
+    settle_ending(
+        session,
+        replace(act, person_id=payload["by"]),
+        member_id=member_id,
+        email_key=email_key,
+        successor=contact if payload["pass_to_contact"] and contact.email else None,
+    )
