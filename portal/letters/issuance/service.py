@@ -23,7 +23,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, StaleDataError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
@@ -348,10 +348,13 @@ def seal_issue(act: Actor, *, issue_id: str, house: Installation, grace: timedel
     Only the last step runs in a transaction. A crash before it leaves the issue *reserved*, and the job is
     retried. Raise `SealKeyError` if the key is unusable or revoked. If no authority provides a timestamp,
     raise `portal.jobs.queue.RetryLaterError` until *grace* has passed since reserving, then seal without one.
+    Raise `Conflict` if `check_issue_record` finds a problem.
     """
     record, works, state, reserved_at = db.fetch(_load_issue_data, issue_id)
     if state != IssueState.reserved:
         return
+    if (problem := db.fetch(check_issue_record, issue_id)) is not None:
+        raise Conflict(problem)
     house = house.current()  # One certificate seals both editions, even if another is uploaded meanwhile.
     if (problem := house.sealer.problem(act.at)) is not None:
         raise SealKeyError(problem)
@@ -360,6 +363,23 @@ def seal_issue(act: Actor, *, issue_id: str, house: Installation, grace: timedel
     sealed = _seal_with_timestamp_failover(act, record, works, house, progress, retry_until)
     progress.step(2 * len(sealed))
     db.run(_register_editions, act, issue_id=issue_id, sealed=sealed, archived=bool(house.settings.tsa_urls))
+
+
+def check_issue_record(session: Session, issue_id: str) -> LazyMessage | None:
+    """Return the reason why an issue's record can never be sealed, or None.
+
+    Release 0.4 recorded only the extracted text of a finished PDF, which would be typeset and sealed in place
+    of the approved pages.
+    """
+    issue = get_issue_row(session, issue_id)
+    revision_id = signoffs.get_round_unchecked(session, issue.round_id).revision_id
+    approved = drafting.load_revision(session, revision_id).document.pdf
+    if approved is None or issue.record.get("pdf", {}).get("file") == approved.file:
+        return None
+    return msg(
+        "This letter was numbered without the PDF that the signers approved, so it cannot be sealed. "
+        "Cancel the letter and send it for signature again."
+    )
 
 
 def seal_if_quick(act: Actor, *, issue_id: str, house: Installation) -> None:

@@ -205,6 +205,7 @@ def get_sealing_status(issue_id: str) -> dict[str, object]:
         "task": db.fetch(tasks.find_task_by_key, issuance.get_seal_job_key(issue_id)),
         "now": act.at,
         "error": error,
+        "record_problem": db.fetch(issuance.check_issue_record, issue_id) if act.is_staff else None,
         "awaits_timestamp": (error or "").startswith(issuance.TIMESTAMP_WAIT_PREFIX),
         "grace_minutes": int(issuance.TIMESTAMP_GRACE.total_seconds() // 60),
     }

@@ -6,10 +6,12 @@ import pytest
 
 from portal import db
 from portal.audit import log
+from portal.core.errors import Conflict
 from portal.correspondence.letter_email import build_draft
 from portal.letters.issuance import preview
 from portal.letters.issuance import service as issuance
-from portal.letters.service import get_issue
+from portal.letters.issuance.cancellation import cancel_issue
+from portal.letters.service import find_letter_issue, get_issue
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.letters.verification.service import check_file
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, list_layout_numbers
@@ -64,3 +66,34 @@ def test_previews_supplement_and_receipt_use_the_approved_file(site, tmp_path):
     assert digest in read_pages(receipt)[-1]
     assert list_layout_numbers(proof) == [4]
     assert verify_receipt_pdf(receipt, proof, house.log_key.vkey).is_valid
+
+
+@pytest.mark.integration
+def test_record_without_the_approved_pdf_is_not_sealed_and_can_be_cancelled(site, monkeypatch):
+    scenario, staff, house = site.scenario, site.scenario.staff, site.app.extensions["rensho-house"]
+    digest = publish_pdf(staff, scenario.letter_id, make_pdf("Lower the fee."), house.files).document.pdf.file
+    add_reference = issuance.add_reference
+
+    def omit_pdf(*arguments):
+        return {key: value for key, value in add_reference(*arguments).items() if key != "pdf"}
+
+    with monkeypatch.context() as patch:
+        patch.setattr(issuance, "add_reference", omit_pdf)
+        with pytest.raises(Conflict, match="without the PDF"):
+            issue_letter(site.app, scenario)
+    issue = db.fetch(find_letter_issue, scenario.letter_id)
+    site.app.extensions["rensho-worker"]().drain(staff.at)
+    assert db.read(get_issue, staff, issue_id=issue.id).state == "reserved"
+    client = site.client(staff)
+    with client.session_transaction() as cookie:
+        cookie["language"] = "en"
+    for path in (f"/issues/{issue.id}", f"/rounds/{issue.round_id}"):
+        page = client.get(path).text
+        assert "Cancel the letter and send it for signature again." in page
+        assert f"/issues/{issue.id}/cancel" in page
+        assert "retried automatically" not in page
+
+    db.run(cancel_issue, staff, issue_id=issue.id, reason="The PDF is missing.")
+    reissued = issue_letter(site.app, scenario).issue
+    edition = db.read(get_issue, staff, issue_id=reissued.id).editions[0]
+    assert house.files.get(edition.file_digest).startswith(house.files.get(digest))
