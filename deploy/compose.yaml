@@ -1,4 +1,5 @@
 # The whole stack on one machine: `docker compose -f deploy/compose.yaml up -d` (see docs/deployment.md first).
+# Stop the web nodes and workers before an upgrade: `up` may migrate the database while they still run.
 # Secrets and settings are in deploy/.env, which only you should be able to read. Files that a setting names go in
 # deploy/secrets, which the portal sees as /etc/rensho.
 name: rensho

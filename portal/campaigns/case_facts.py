@@ -1,7 +1,7 @@
 """Database views of what the companies of a case have chosen, listed and been sent.
 
 Higher layers record these facts, and every layer needs them to keep a secret. Unlike a copy, a view cannot be
-stale, even while the previous release is still writing. Changing one requires a migration.
+stale. Changing one requires a migration.
 """
 
 from __future__ import annotations

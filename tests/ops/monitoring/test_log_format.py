@@ -12,7 +12,6 @@ from portal import db
 from portal.config import InvalidSettingError, from_environment
 from portal.core.ids import new_id
 from portal.jobs import queue
-from portal.notifications.models import Message
 from portal.ops.monitoring import log_format
 from portal.web.access import PUBLIC
 from tests.identity.accounts import Browser, drain_worker, make_account, make_system_actor, small_app
@@ -156,10 +155,6 @@ def test_request_id_header_is_trusted_only_if_valid_and_from_a_proxy(database, t
     assert get_request_id(direct, request_id) != normalized
     for text in ("", "x" * 32, normalized + "0", f"{normalized} {normalized}", "<script>"):
         assert get_request_id(proxied, text) != text
-
-
-def test_request_id_column_of_queued_email_is_nullable(database):
-    assert Message.__table__.c.request_id.nullable  # The previous release must run on the new schema.
 
 
 def test_invalid_log_format_setting_is_rejected(tmp_path):
