@@ -30,6 +30,7 @@ RECEIPT_KINDS = {
     "8d64eb5a": ("approve", "abstain", "unnamed"),
     "0b8a28bf": ("approve", "abstain", "supporter"),
     "eaa2cad4": ("approve", "unnamed", "supporter"),
+    "31af2408": ("approve", "unnamed", "supporter"),
 }
 
 
@@ -65,7 +66,7 @@ def test_every_release_has_a_baseline_with_receipts():
     assert (
         {path.name for path in BASELINES}
         == set(RECEIPT_KINDS)
-        >= {"cbf6230", "8d64eb5a", "0b8a28bf", "eaa2cad4"}
+        >= {"cbf6230", "8d64eb5a", "0b8a28bf", "eaa2cad4", "31af2408"}
     )
 
 
