@@ -8,18 +8,18 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, Self
 
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
-from portal.notifications import outbox
+from portal.members.company_emails import CompanyEmail, LinkRecipient, email_company
 
 
 @dataclass(frozen=True)
-class LinkHolder(members.Recipient):
+class LinkHolder(LinkRecipient):
     """A signer, or a colleague who was asked only ``for_works``. ``id`` is that of the request."""
 
     member_id: str
@@ -28,6 +28,12 @@ class LinkHolder(members.Recipient):
     build_secret: Callable[[Session, Actor], Mapping[str, str] | None]
     """Create a new personal link, as the ``secret`` of an email."""
     comments_due: datetime | None = None
+
+    @classmethod
+    def create_secrets(
+        cls, session: Session, act: Actor, readers: Sequence[Self]
+    ) -> dict[str, Mapping[str, str] | None]:
+        return {reader.id: reader.build_secret(session, act) for reader in readers}
 
 
 LinkHolderFinder = Callable[[Session, str, Collection[str]], Sequence[LinkHolder]]
@@ -64,19 +70,5 @@ def notify_people(
     unique: dict[tuple[str | None, str], members.SeatView | LinkHolder] = {}
     for person in people:
         unique.setdefault((person.member_id, address_key(person.email)), person)
-    for person in unique.values():
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"{template}:{about}:{person.id}",
-            to=person.email,
-            language=person.language,
-            template=template,
-            context={
-                "member": dict(person.member_names or {}),
-                "reader": person.person_name,
-                "by_link": isinstance(person, LinkHolder),
-                **context,
-            },
-            secret=person.build_secret(session, act) if isinstance(person, LinkHolder) else None,
-        )
+    emails = (CompanyEmail(f"{template}:{about}:{person.id}", person, context) for person in unique.values())
+    email_company(session, act, template, emails)

@@ -26,7 +26,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.members import service as members
-from portal.notifications import outbox
+from portal.members.company_emails import CompanyEmail, email_company
 
 
 @dataclass(frozen=True)
@@ -73,22 +73,14 @@ def invite_members(
 
 
 def _email_invitations(session: Session, act: Actor, campaign: Campaign, member_ids: Sequence[str]) -> None:
-    for seat in chain.from_iterable(members.get_active_seats_by_member(session, member_ids).values()):
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"campaigns/invited:{campaign.id}:{seat.id}",
-            to=seat.email,
-            language=seat.language,
-            template="campaigns/invited",
-            context={
-                "member": dict(seat.member_names or {}),
-                "title": dict(campaign.title),
-                "campaign_id": campaign.id,
-                "reader": seat.person_name,
-                "collects_works": campaign.collects_works,
-            },
-        )
+    context = {
+        "title": dict(campaign.title),
+        "campaign_id": campaign.id,
+        "collects_works": campaign.collects_works,
+    }
+    seats = chain.from_iterable(members.get_active_seats_by_member(session, member_ids).values())
+    emails = (CompanyEmail(f"campaigns/invited:{campaign.id}:{seat.id}", seat, context) for seat in seats)
+    email_company(session, act, "campaigns/invited", emails)
 
 
 def answer_invitation(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final
+from typing import Any
 
 from sqlalchemy.orm import Session
 
@@ -12,17 +12,19 @@ from portal.core.assurance import Assurance
 from portal.core.permissions import Role
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
-from portal.notifications import outbox
+from portal.members.company_emails import CompanyEmail, email_company
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import format_evidence_time
-from portal.signoffs.requests import tokens
 from portal.signoffs.requests.privacy import list_requested_people
-from portal.signoffs.requests.recipients import RequestedSigner, list_draft_readers, list_round_recipients
+from portal.signoffs.requests.recipients import (
+    CONTACT_ID,
+    RequestedSigner,
+    list_draft_readers,
+    list_round_recipients,
+)
 from portal.signoffs.rounds.frame import get_assurance, list_issuer_ids
 
 _Reader = members.SeatView | members.Recipient
-_CONTACT_ID: Final = "contact"
-"""A placeholder request id for a member's contact email address, which has no personal link."""
 
 
 def notify_members(
@@ -77,9 +79,9 @@ def notify_company(
         and address_key(member.contact_email) not in known
     ):
         language = members.get_association(session).language
-        recipients.append(RequestedSigner(_CONTACT_ID, member.contact_email, language, "", member.names))
+        recipients.append(RequestedSigner(CONTACT_ID, member.contact_email, language, "", member.names))
     for recipient in recipients:
-        values = {**context, "is_contact": recipient.id == _CONTACT_ID}
+        values = {**context, "is_contact": recipient.id == CONTACT_ID}
         _queue(session, act, f"{template}:{about}:{recipient.id}", recipient, round_, values)
     return bool(recipients)
 
@@ -103,22 +105,16 @@ def notify_staff(
 
 def notify_draft_discarded(session: Session, act: Actor, letter_id: str, subject: Mapping[str, str]) -> None:
     """Tell each person who was asked to comment on a draft, or to list works for it, once."""
-    for reader in list_draft_readers(session, letter_id):
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"signoffs/discarded:{letter_id}:{reader.id}",
-            to=reader.email,
-            language=reader.language,
-            template="signoffs/discarded",
-            context={
-                "association_names": dict(members.get_association(session).names),
-                "subject": dict(subject),
-                "letter_id": letter_id,
-                "reader": reader.person_name,
-                "member": dict(reader.member_names),
-            },
-        )
+    context = {
+        "association_names": dict(members.get_association(session).names),
+        "subject": dict(subject),
+        "letter_id": letter_id,
+    }
+    emails = (
+        CompanyEmail(f"signoffs/discarded:{letter_id}:{reader.id}", reader, context, secret={})
+        for reader in list_draft_readers(session, letter_id)
+    )
+    email_company(session, act, "signoffs/discarded", emails)
 
 
 def notify_answer_prepared(
@@ -160,35 +156,16 @@ def build_link_secret(session: Session, act: Actor, recipient: _Reader) -> dict[
 
 def build_link_secrets(session: Session, act: Actor, readers: Iterable[_Reader]) -> dict[str, dict[str, str]]:
     """Return `build_link_secret` for each requested signer among the readers, by id, in one statement."""
-    ids = [
-        reader.id for reader in readers if isinstance(reader, RequestedSigner) and reader.id != _CONTACT_ID
-    ]
-    return {
-        request_id: {outbox.PERSONAL_LINK_KEY: link.path}
-        for request_id, link in zip(ids, tokens.create_links(session, act, ids), strict=True)
-    }
+    signers = [reader for reader in readers if isinstance(reader, RequestedSigner)]
+    return RequestedSigner.create_secrets(session, act, signers)
 
 
 def _queue(
     session: Session, act: Actor, key: str, reader: _Reader, round_: RoundView, context: Mapping[str, Any]
 ) -> None:
     """Queue one email about a round. *key* starts with the name of the template and a colon."""
-    outbox.enqueue_message(
-        session,
-        act,
-        key=key,
-        to=reader.email,
-        language=reader.language,
-        template=key.partition(":")[0],
-        context={
-            **build_round_context(round_),
-            "reader": reader.person_name,
-            "member": dict(reader.member_names or {}),
-            "by_link": isinstance(reader, RequestedSigner),
-            **context,
-        },
-        secret=build_link_secret(session, act, reader),
-    )
+    email = CompanyEmail(key, reader, {**build_round_context(round_), **context})
+    email_company(session, act, key.partition(":")[0], [email])
 
 
 def list_addressees(round_: RoundView) -> list[dict[str, str] | str]:

@@ -86,15 +86,14 @@ def test_undeclared_template_of_another_program_is_delivered(database, inbox, st
     assert [message.state for message in db.read(outbox.list_messages, staff)[0]] == ["sent"]
 
 
-SENDER = re.compile(r"\b_?(notify_\w+|\w+_email|(enqueue|build)_message|_queue|Message)\(")
+SENDER = re.compile(r"\b_?(notify_\w+|\w+_email|email_company|(enqueue|build)_message|_queue|Message)\(")
 """A call of a function that may take the name of an email."""
 PARTIAL_NAMES = {"send_account_email": "identity/", "notify_link_event": "identity/company_"}
 """Functions whose fourth argument is the end of the name."""
 
 CONTEXT_MODULES = {
-    "correspondence": ["campaigns/member_emails.py", "correspondence/emails.py"],
-    "drafting": ["campaigns/member_emails.py", "drafting/discussion/policy.py"],
-    "evidence": ["campaigns/member_emails.py"],
+    "correspondence": ["correspondence/emails.py"],
+    "drafting": ["drafting/discussion/policy.py"],
     "identity": ["identity/people/emails.py"],
     "letters": ["signoffs/emails.py", "letters/register/emails.py"],
     "signoffs": ["signoffs/emails.py"],
@@ -208,7 +207,7 @@ def list_context_sources(use):
     called = {node.id for node in ast.walk(sender) if isinstance(node, ast.Name)}
     # A function that names an email of its own builds its context for that one.
     helpers = [node for node in functions if node.name in called and not list_uses(ast.unparse(node))]
-    modules = [rendering.__file__, *CONTEXT_MODULES.get(use.name.partition("/")[0], ())]
+    modules = [rendering.__file__, "members/company_emails.py", *CONTEXT_MODULES.get(use.name.partition("/")[0], ())]
     return [sender, *helpers, *map(parse_module, modules)]
 
 

@@ -14,8 +14,8 @@ from portal.letters.register.emails import build_letter_context, iter_recipients
 from portal.letters.register.readers import list_signatory_ids
 from portal.letters.service import list_addressee_edition_readers
 from portal.members import service as members
+from portal.members.company_emails import CompanyEmail, email_company
 from portal.notifications import outbox
-from portal.signoffs.emails import build_link_secrets
 from portal.signoffs.requests.recipients import RequestedSigner
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on.links import is_link_open
@@ -33,37 +33,27 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     is_open = is_link_open(session, issue.letter_id)
     supporters = get_roll(session, issue.round_id, supporters=True) if is_open else ()
     left_out_ids = {line.member_id for line in supporters} - signatory_ids
-    recipients, messages = list(iter_recipients(session, issue.round_id)), []
-    secrets = build_link_secrets(session, act, (recipient for _, recipient in recipients))
-    for member_id, recipient in recipients:
+    emails = []
+    for member_id, recipient in iter_recipients(session, issue.round_id):
         by_link = isinstance(recipient, RequestedSigner)
         is_entitled = member_id is None or member_id in (readers if by_link else merged_readers)
         edition = "addressee" if is_entitled and "addressee" in digests else "public"
         is_signatory = member_id in (current_ids if by_link else merged_ids)
         is_withheld = member_id is not None and not is_signatory and issue.published_at is None
         file_name = f"{issue.reference}.{edition}.pdf"
-        messages.append(
-            outbox.build_message(
-                act,
-                key=f"letters/issued:{issue.id}:{recipient.id}",
-                to=recipient.email,
-                language=recipient.language,
-                template="letters/issued",
-                context={
-                    **build_letter_context(issue, recipient),
-                    "edition": "" if is_withheld else edition,
-                    "is_withheld": is_withheld,
-                    "can_rejoin": member_id in left_out_ids,
-                    "signatory_id": member_id if is_signatory else None,
-                    "supplements": issue.record.get("supplements", {}).get("reference"),
-                    "is_published": issue.state is IssueState.published,
-                    "has_signed": member_id in signatory_ids,
-                    "signature_request_id": recipient.id if by_link else None,
-                },
-                secret=secrets.get(recipient.id),
-                attachments=[]
-                if is_withheld
-                else [outbox.MailAttachment(file_name, "application/pdf", digests[edition])],
-            )
+        context = {
+            **build_letter_context(issue, recipient),
+            "edition": "" if is_withheld else edition,
+            "is_withheld": is_withheld,
+            "can_rejoin": member_id in left_out_ids,
+            "signatory_id": member_id if is_signatory else None,
+            "supplements": issue.record.get("supplements", {}).get("reference"),
+            "is_published": issue.state is IssueState.published,
+            "has_signed": member_id in signatory_ids,
+            "signature_request_id": recipient.id if by_link else None,
+        }
+        files = [] if is_withheld else [outbox.MailAttachment(file_name, "application/pdf", digests[edition])]
+        emails.append(
+            CompanyEmail(f"letters/issued:{issue.id}:{recipient.id}", recipient, context, attachments=files)
         )
-    outbox.enqueue_messages(session, messages)
+    email_company(session, act, "letters/issued", emails)

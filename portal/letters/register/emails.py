@@ -14,9 +14,9 @@ from portal.identity.people.email_addresses import address_key
 from portal.letters.models import Issue
 from portal.letters.record.supporters import list_all_named
 from portal.members import service as members
-from portal.notifications import outbox
+from portal.members.company_emails import CompanyEmail, email_company
 from portal.signoffs import tally
-from portal.signoffs.emails import build_link_secrets, notify_staff
+from portal.signoffs.emails import notify_staff
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.service import get_round_unchecked
@@ -65,26 +65,21 @@ def notify_status_change(
         for round_id in (issue.round_id, *supplement_round_ids)
         for member_id, recipient in iter_recipients(session, round_id)
     }
-    secrets = build_link_secrets(session, act, (recipient for recipient, _ in recipients.values()))
-    messages = [
-        outbox.build_message(
-            act,
-            key=f"{template}:{issue.id}:{recipient.id}",
-            to=recipient.email,
-            language=recipient.language,
-            template=template,
-            context={
+    emails = (
+        CompanyEmail(
+            f"{template}:{issue.id}:{recipient.id}",
+            recipient,
+            {
                 **build_letter_context(issue, recipient),
                 "reason": issue.end_reason,
                 "successor": issue.successor,
                 "has_supplement": round_id != issue.round_id,
                 "page": f"/rounds/{round_id}/sign" if member_id else f"/issues/{issue.id}",
             },
-            secret=secrets.get(recipient.id),
         )
         for (member_id, _), (recipient, round_id) in recipients.items()
-    ]
-    outbox.enqueue_messages(session, messages)
+    )
+    email_company(session, act, template, emails)
 
 
 def notify_name_withheld(

@@ -14,7 +14,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.notifications import outbox
+from portal.members.company_emails import CompanyEmail, email_company
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState
@@ -75,19 +75,10 @@ def _ask_to_check(
             key, path = f"signoffs/recovered:{new_id()}", f"/rounds/{view.id}/sign"
             if isinstance(recipient, RequestedSigner):  # Links sent since the backup no longer work.
                 _, path = links.create_link(session, act, session.get_one(SignatureRequest, recipient.id))
-            outbox.enqueue_message(
-                session,
-                act,
-                key=key,
-                to=recipient.email,
-                language=recipient.language,
-                template="signoffs/recovered",
-                context={
-                    **emails.build_round_context(view),
-                    "is_closed": view.state is not RoundState.open,
-                    "reader": recipient.person_name,
-                    "member": dict(recipient.member_names or {}),
-                    "backup_at": format_evidence_time(backup_at),
-                },
-                secret={"path": path},
-            )
+            context = {
+                **emails.build_round_context(view),
+                "is_closed": view.state is not RoundState.open,
+                "backup_at": format_evidence_time(backup_at),
+            }
+            email = CompanyEmail(key, recipient, context, secret={"path": path})
+            email_company(session, act, "signoffs/recovered", [email])

@@ -19,6 +19,7 @@ from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.invitations import signers
 from portal.members.member_merge import get_company_id, map_merged_ids
 from portal.notifications import outbox
@@ -28,7 +29,7 @@ from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import case, tokens
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_only_for_works
-from portal.signoffs.requests.recipients import list_letter_signers
+from portal.signoffs.requests.recipients import RequestedSigner, list_letter_signers
 from portal.signoffs.requests.stage import Stage, get_request_stage
 from portal.signoffs.rounds.frame import list_issuer_ids
 
@@ -282,30 +283,19 @@ def queue_request_emails(
         deadline = _get_deadline(stage, row)
         if purpose is not Purpose.remind:
             row.link_id = link_id
-        messages.append(
-            outbox.build_message(
-                act,
-                key=get_message_key(link_id),
-                to=row.email,
-                language=row.language,
-                template="signoffs/request",
-                context={
-                    **shared_context,
-                    "deadline": format_evidence_time(deadline) if deadline else "",
-                    "reader": row.name,
-                    "member": dict(member_names[row.member_id]),
-                    "message": row.message,
-                    "sender": senders[row.sent_by].name if row.sent_by else "",
-                    "for_works": is_only_for_works(row),
-                    **({"signer": signer_names.get(row.member_id, "")} if row.is_copy else {}),
-                    "needs_sign_in": row.id in signing_in,
-                    "is_issuer": stage.round is not None
-                    and row.member_id in list_issuer_ids(stage.round.frame),
-                },
-                secret={"path": path},
-            )
-        )
-    outbox.enqueue_messages(session, messages)
+        context = {
+            **shared_context,
+            "deadline": format_evidence_time(deadline) if deadline else "",
+            "message": row.message,
+            "sender": senders[row.sent_by].name if row.sent_by else "",
+            "for_works": is_only_for_works(row),
+            **({"signer": signer_names.get(row.member_id, "")} if row.is_copy else {}),
+            "needs_sign_in": row.id in signing_in,
+            "is_issuer": stage.round is not None and row.member_id in list_issuer_ids(stage.round.frame),
+        }
+        reader = RequestedSigner.from_request(row, member_names[row.member_id])
+        messages.append(CompanyEmail(get_message_key(link_id), reader, context, secret={"path": path}))
+    email_company(session, act, "signoffs/request", messages)
     session.flush()
 
 

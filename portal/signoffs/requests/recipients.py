@@ -3,22 +3,43 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, Final, Self
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
+from portal.members.company_emails import LinkRecipient
+from portal.notifications import outbox
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry
+from portal.signoffs.requests import tokens
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, is_for_round
 
+CONTACT_ID: Final = "contact"
+"""A placeholder request id for a member's contact email address, which has no personal link."""
 
-class RequestedSigner(members.Recipient):
-    """A recipient who has no seat at the member, and reaches the letter only through a personal link."""
+
+class RequestedSigner(LinkRecipient):
+    """The recipient of a signature request. ``id`` is that of the request."""
+
+    @classmethod
+    def from_request(cls, row: Any, member_names: Mapping[str, str]) -> Self:
+        return cls(row.id, row.email, row.language, row.name, member_names)
+
+    @classmethod
+    def create_secrets(
+        cls, session: Session, act: Actor, readers: Sequence[Self]
+    ) -> dict[str, dict[str, str]]:
+        ids = [reader.id for reader in readers if reader.id != CONTACT_ID]
+        return {
+            request_id: {outbox.PERSONAL_LINK_KEY: link.path}
+            for request_id, link in zip(ids, tokens.create_links(session, act, ids), strict=True)
+        }
 
 
 def list_round_recipients(
@@ -49,9 +70,7 @@ def list_round_recipients(
         if row.member_id in unique_ids and all(address_key(user.email) != row.email_key for user in users):
             recipients[row.member_id] = (
                 *users,
-                RequestedSigner(
-                    row.id, row.email, row.language, row.name, names.get(row.member_id, row.names)
-                ),
+                RequestedSigner.from_request(row, names.get(row.member_id, row.names)),
             )
     return recipients
 
@@ -65,7 +84,7 @@ def list_letter_signers(
     )
     rows = {row.member_id: row for row in reversed(session.execute(query).all())}
     return {
-        member.member_id: RequestedSigner(row.id, row.email, row.language, row.name, member.names)
+        member.member_id: RequestedSigner.from_request(row, member.names)
         for member in members.roll_members(session, rows)
         if (row := rows[member.member_id])
     }
@@ -75,7 +94,7 @@ def list_draft_readers(session: Session, letter_id: str) -> list[RequestedSigner
     """Return the signers and colleagues who were last asked about the letter as a draft. No access check."""
     is_for_draft = is_for_letter(letter_id) & SignatureRequest.round_id.is_(None)
     return [
-        RequestedSigner(row.id, row.email, row.language, row.name, member.names)
+        RequestedSigner.from_request(row, member.names)
         for for_works in (False, True)
         for row in session.execute(_select_current(for_works).where(is_for_draft)).all()
         if (member := members.load_member(session, row.member_id)).left_at is None

@@ -25,8 +25,8 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.readiness.signatory_checks import TYPED_SIGNATORIES
 from portal.members import service as members
+from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.seats.authority import request_name_verification
-from portal.notifications import outbox
 from portal.signoffs import consents, emails
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import (
@@ -44,6 +44,7 @@ from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.quorum.rules import require_members
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.recipients import RequestedSigner
 from portal.signoffs.requests.stage import build_supporter_stage
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.preview import OpeningDigests, RoundTerms, compute_opening_digests
@@ -353,18 +354,13 @@ def notify_dropped_supporters(
         "signoffs/supporter_dropped",
         {"subject": dict(view.subject), "can_ask_again": frame.takes_supporters(view.frame)},
     )
-    messages = [
-        outbox.build_message(
-            act,
-            key=f"{template}:{view.id}:{row.id}",
-            to=row.email,
-            language=row.language,
-            template=template,
-            context=context,
+    messages = (
+        CompanyEmail(
+            f"{template}:{view.id}:{row.id}", RequestedSigner.from_request(row, {}), context, secret={}
         )
         for row in rows
-    ]
-    outbox.enqueue_messages(session, messages)
+    )
+    email_company(session, act, template, messages)
 
 
 def _list_signed_supporters(session: Session, letter_id: str) -> list[str]:

@@ -1,0 +1,80 @@
+"""Queue emails to a company's people. Every email about a case goes through `email_company`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Self
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.members.dto import Recipient, SeatView
+from portal.notifications import outbox
+
+
+@dataclass(frozen=True)
+class LinkRecipient(Recipient):
+    """A recipient who has no seat at the member, and reaches the letter only through a personal link."""
+
+    @classmethod
+    def create_secrets(
+        cls, session: Session, act: Actor, readers: Sequence[Self]
+    ) -> Mapping[str, Mapping[str, str] | None]:
+        """Create a personal link for each reader, and return them by id as the ``secret`` of an email."""
+        raise NotImplementedError
+
+
+@dataclass(frozen=True)
+class CompanyEmail:
+    """One reader's email. A second one with the same ``key`` is dropped.
+
+    A ``secret``, even an empty one, takes the place of the personal link that a `LinkRecipient` would get.
+    """
+
+    key: str
+    reader: Recipient | SeatView
+    context: Mapping[str, Any]
+    secret: Mapping[str, str] | None = None
+    attachments: Sequence[outbox.MailAttachment] = ()
+
+    @property
+    def needs_link(self) -> bool:
+        return self.secret is None and isinstance(self.reader, LinkRecipient)
+
+
+def email_company(session: Session, act: Actor, template: str, emails: Iterable[CompanyEmail]) -> None:
+    """Queue the emails in one statement, each in its reader's language and with their own personal link.
+
+    The template also receives ``reader``, ``member`` and ``by_link``. Staff may be among the readers.
+    """
+    emails = list(emails)
+    secrets = _create_secrets(session, act, [email.reader for email in emails if email.needs_link])
+    messages = [
+        outbox.build_message(
+            act,
+            key=email.key,
+            to=email.reader.email,
+            language=email.reader.language,
+            template=template,
+            context={
+                "reader": email.reader.person_name,
+                "member": dict(email.reader.member_names or {}),
+                "by_link": email.needs_link,
+                **email.context,
+            },
+            secret=email.secret or secrets.get(email.reader.id),
+            attachments=email.attachments,
+        )
+        for email in emails
+    ]
+    outbox.enqueue_messages(session, messages)
+
+
+def _create_secrets(
+    session: Session, act: Actor, readers: Sequence[Any]
+) -> dict[str, Mapping[str, str] | None]:
+    secrets: dict[str, Mapping[str, str] | None] = {}
+    for kind in {type(reader) for reader in readers}:
+        secrets |= kind.create_secrets(session, act, [reader for reader in readers if type(reader) is kind])
+    return secrets
