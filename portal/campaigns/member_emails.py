@@ -20,7 +20,7 @@ from portal.members.company_emails import CompanyEmail, LinkRecipient, email_com
 
 @dataclass(frozen=True)
 class LinkHolder(LinkRecipient):
-    """A signer, or a colleague who was asked only ``for_works``. ``id`` is that of the request."""
+    """A signer, or a colleague, for whom ``for_works`` is true. ``id`` is that of the request."""
 
     member_id: str
     letter_id: str

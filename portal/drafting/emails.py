@@ -37,7 +37,11 @@ def notify_revision_published(
     reader_ids = active_ids if letter_id else joined_ids
     seats = chain.from_iterable(members.get_active_seats_by_member(session, reader_ids).values())
     holders = list_link_holders(session, campaign_id, active_ids) if letter_id else ()
-    signers = [holder for holder in holders if holder.letter_id == letter_id and not holder.for_works]
+    signers = [
+        holder
+        for holder in holders
+        if holder.letter_id == letter_id and (holder.is_copy or not holder.for_works)
+    ]
     due = max((signer.comments_due for signer in signers if signer.comments_due), default=None)
     context = {
         "campaign_id": campaign_id,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Self
 
 from sqlalchemy.orm import Session
@@ -11,11 +11,14 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.members.dto import Recipient, SeatView
 from portal.notifications import outbox
+from portal.notifications.declarations import EMAILS
 
 
 @dataclass(frozen=True)
 class LinkRecipient(Recipient):
     """A recipient who has no seat at the member, and reaches the letter only through a personal link."""
+
+    is_copy: bool = field(default=False, kw_only=True)
 
     @classmethod
     def create_secrets(
@@ -39,6 +42,10 @@ class CompanyEmail:
     attachments: Sequence[outbox.MailAttachment] = ()
 
     @property
+    def is_copy(self) -> bool:
+        return isinstance(self.reader, LinkRecipient) and self.reader.is_copy
+
+    @property
     def needs_link(self) -> bool:
         return self.secret is None and isinstance(self.reader, LinkRecipient)
 
@@ -46,9 +53,11 @@ class CompanyEmail:
 def email_company(session: Session, act: Actor, template: str, emails: Iterable[CompanyEmail]) -> None:
     """Queue the emails in one statement, each in its reader's language and with their own personal link.
 
-    The template also receives ``reader``, ``member`` and ``by_link``. Staff may be among the readers.
+    The template also receives ``reader``, ``member``, ``by_link`` and ``is_copy``. Staff may be among the
+    readers. A colleague who is copied is left out, unless the template is declared with ``is_copied``.
     """
-    emails = list(emails)
+    is_copied = template in EMAILS and EMAILS[template].is_copied
+    emails = [email for email in emails if is_copied or not email.is_copy]
     secrets = _create_secrets(session, act, [email.reader for email in emails if email.needs_link])
     messages = [
         outbox.build_message(
@@ -61,6 +70,7 @@ def email_company(session: Session, act: Actor, template: str, emails: Iterable[
                 "reader": email.reader.person_name,
                 "member": dict(email.reader.member_names or {}),
                 "by_link": email.needs_link,
+                "is_copy": email.is_copy,
                 **email.context,
             },
             secret=email.secret or secrets.get(email.reader.id),

@@ -32,6 +32,8 @@ class _Email:
     """It asks for an answer, so it is dropped if it is delayed until its round no longer accepts one."""
     is_request: bool = False
     """It asks a user with an account to take part, comment or sign, so Status shows its delivery."""
+    is_copied: bool = False
+    """Colleagues who are copied get it too: it is the request, a change, the letter, or a reply to them."""
 
 
 EMAILS: Final[Mapping[str, _Email]] = {
@@ -41,15 +43,15 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "invitation_reminder": _Email(msg("Invitation reminder"), has_secret=True),
     "campaigns/invited": _Email(msg("Invitation to take part"), needs_account=True, is_request=True),
     "evidence/offered": _Email(msg("Offered evidence"), needs_account=True),
-    "works/returned": _Email(msg("Works list returned")),
+    "works/returned": _Email(msg("Works list returned"), is_copied=True),
     "works/claimed": _Email(msg("Notice of works claimed by several members")),
     "works/possible_matches": _Email(msg("Possible matches in a published list")),
-    "drafting/published": _Email(msg("Draft published"), is_request=True),
+    "drafting/published": _Email(msg("Draft published"), is_request=True, is_copied=True),
     "drafting/digest": _Email(msg("Digest of new comments"), needs_account=True),
-    "drafting/answered": _Email(msg("Reply to a comment")),
-    "drafting/decided": _Email(msg("Proposal accepted or rejected")),
-    "drafting/kept": _Email(msg("Comment restricted to staff")),
-    "signoffs/request": _Email(msg("Signature request"), has_secret=True),
+    "drafting/answered": _Email(msg("Reply to a comment"), is_copied=True),
+    "drafting/decided": _Email(msg("Proposal accepted or rejected"), is_copied=True),
+    "drafting/kept": _Email(msg("Comment restricted to staff"), is_copied=True),
+    "signoffs/request": _Email(msg("Signature request"), has_secret=True, is_copied=True),
     "signoffs/code": _Email(
         msg("Verification code"), lifetime=timedelta(minutes=10), is_urgent=True, has_secret=True
     ),
@@ -90,15 +92,15 @@ EMAILS: Final[Mapping[str, _Email]] = {
     ),
     "signoffs/answered": _Email(msg("Reply to a reservation")),
     "signoffs/correction": _Email(msg("Correction proposed"), needs_account=True),
-    "signoffs/corrected": _Email(msg("Text corrected")),
+    "signoffs/corrected": _Email(msg("Text corrected"), is_copied=True),
     "signoffs/objected": _Email(msg("Objection to a correction"), needs_account=True),
     "signoffs/carried": _Email(msg("Letter approved"), once_per_round=True),
     "signoffs/lapsed": _Email(msg("Not enough signatures (notice to companies)"), once_per_round=True),
     "signoffs/lapsed_staff": _Email(
         msg("Not enough signatures (notice to staff)"), needs_account=True, once_per_round=True
     ),
-    "signoffs/discarded": _Email(msg("Draft discarded")),
-    "signoffs/cancelled": _Email(msg("Signing cancelled"), once_per_round=True),
+    "signoffs/discarded": _Email(msg("Draft discarded"), is_copied=True),
+    "signoffs/cancelled": _Email(msg("Signing cancelled"), once_per_round=True, is_copied=True),
     "signoffs/countersign": _Email(msg("Countersignature request"), needs_account=True, once_per_round=True),
     "signoffs/complete": _Email(msg("Countersigned"), needs_account=True, once_per_round=True),
     "signoffs/refused": _Email(msg("Returned to drafting"), needs_account=True, once_per_round=True),
@@ -107,11 +109,11 @@ EMAILS: Final[Mapping[str, _Email]] = {
         msg("Letter cancelled after it was numbered"), needs_account=True, once_per_round=True
     ),
     "signoffs/quorum_lost": _Email(msg("Quorum no longer met"), needs_account=True, once_per_round=True),
-    "letters/issued": _Email(msg("Letter issued")),
+    "letters/issued": _Email(msg("Letter issued"), is_copied=True),
     "letters/exhibit_withheld": _Email(msg("Exhibit withheld before publication"), needs_account=True),
     "letters/name_removed": _Email(msg("Name removed before publication"), needs_account=True),
     "letters/published": _Email(msg("Letter published")),
-    "letters/withdrawn": _Email(msg("Letter withdrawn")),
+    "letters/withdrawn": _Email(msg("Letter withdrawn"), is_copied=True),
     "identity/reset": _Email(
         msg("Password reset"),
         lifetime=timedelta(minutes=30),

@@ -134,6 +134,9 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     order_rule = SelectField(
         _l("Order of signatories"), choices=list(ORDER_LABELS.items()), validate_choice=False
     )
+    copy_colleagues = BooleanField(_l("Copy companies’ colleagues"), default=True)
+    offers_copies = HiddenField()
+    """Set by a page that shows the choice. A program that omits it copies nobody."""
     issuers = SelectMultipleField(
         _l("Companies that issue the letter jointly with the association"),
         option_widget=CheckboxInput(),
@@ -150,12 +153,22 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
         is_submitted = self.sign_on.raw_data or self.eligibility.raw_data
         return LinkChoice(bool(self.sign_on.data), self.eligibility.data or "") if is_submitted else None
 
+    def get_copy_choice(self) -> bool | None:
+        """Return whether to copy colleagues, or None if the request did not include the option."""
+        return (
+            bool(self.copy_colleagues.data)
+            if self.offers_copies.data or self.copy_colleagues.raw_data
+            else None
+        )
+
     def carry_terms(self, terms: Terms, now: datetime) -> None:
         """Start from the letter's earlier terms, except in the fields that were submitted."""
         deadline = self.deadline.data
         self.prefill_from(terms.rule, terms.vote, now)
         presets = (name for name, condition in RULE_PRESETS.items() if condition == self.earlier_condition)
         self._fill(threshold=next(presets, CUSTOM_THRESHOLD), message=terms.message)
+        if not self.offers_copies.data:
+            self.copy_colleagues.data = terms.copy_colleagues is not False
         if not terms.is_for_signing:
             self._fill(deadline=deadline, message="")
             self.dropped_deadline = None

@@ -44,7 +44,8 @@ def notify_members(
     Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events. Without
     *with_requested*, only users with a seat are emailed.
     """
-    for member_id, seats in list_round_recipients(session, round_.id, member_ids, *roles).items():
+    recipients = list_round_recipients(session, round_.id, member_ids, *roles, with_copies=not roles)
+    for member_id, seats in recipients.items():
         values = {"is_issuer": member_id in list_issuer_ids(round_.frame), **(context or {})}
         for seat in seats:
             if with_requested or not isinstance(seat, RequestedSigner):

@@ -13,7 +13,7 @@ from werkzeug.exceptions import BadRequest
 
 from portal.core.errors import Forbidden, NotFound, PortalError, StaleDataError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
-from portal.core.permissions import POLICY, SELF_SERVICE_PERMISSIONS, Permission
+from portal.core.permissions import SELF_SERVICE_PERMISSIONS, Permission
 from portal.web.context import (
     SAFE_METHODS,
     SecondFactorRequiredError,
@@ -114,7 +114,7 @@ def _check_seat(permission: Permission) -> ResponseReturnValue | None:
         if request.method not in SAFE_METHODS:
             raise SecondFactorRequiredError
         return _redirect_and_return("identity.second_factor")
-    if not POLICY[permission].roles & get_signed_in_user().roles:
+    if not current_actor().may(permission):
         raise _build_access_error()
     return None
 

@@ -85,6 +85,13 @@ class Sending(LetterSource, Opening):
     signers: Annotated[list[ListedSigner], Field(min_length=1, max_length=MAX_SIGNERS)]
     message: Annotated[str, Field(max_length=2_000, description="A personal message to the signers.")] = ""
     note: Annotated[str, Field(max_length=2_000, description="What changed since the last revision.")] = ""
+    copy_colleagues: Annotated[
+        bool | None,
+        Field(
+            description="Whether each company's colleagues get their own links. If this field is omitted, "
+            "only those who are already copied on the letter are emailed."
+        ),
+    ] = None
 
 
 class SentLetter(Round):
@@ -204,7 +211,7 @@ def send_for_signature(
             signers=signers,
             issuers=issuers,
             seal=SealFacts(sealer.not_after, sealer.problem(act.at), sealer.limitation),
-            **body.model_dump(include={*Opening.model_fields, "message", "note"}),
+            **body.model_dump(include={*Opening.model_fields, "message", "note", "copy_colleagues"}),
         )
     return SentLetter.of(
         view,

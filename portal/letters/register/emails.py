@@ -32,7 +32,8 @@ def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | Non
     approves = {signoff.member_id: signoff.approves for signoff in history if not signoff.is_after_numbering}
     # A supporter without an answer signed an earlier text, and was asked to sign again.
     supporter_ids = [member_id for member_id in supporter_ids if approves.get(member_id, True)]
-    for member_id, recipients in list_round_recipients(session, round_id, [*roll, *supporter_ids]).items():
+    by_member = list_round_recipients(session, round_id, [*roll, *supporter_ids], with_copies=True)
+    for member_id, recipients in by_member.items():
         for recipient in recipients:
             yield member_id, recipient
 

@@ -11,12 +11,14 @@ from wtforms import HiddenField, StringField
 from wtforms.validators import DataRequired, Length
 
 from portal import db
+from portal.core.actor import Actor
 from portal.core.errors import FieldError, PortalError, StepUpRequiredError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.sending import service
 from portal.sending.matching import Match
 from portal.sending.signers import Signer
+from portal.sending.terms import find_terms
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import LocalizedName
@@ -80,7 +82,15 @@ def add_signer(round_id: str) -> ResponseReturnValue:
         else:
             try:
                 actor = form.verify_step_up() if needs_step_up else act
-                db.run(service.add_signer, actor, round_id=round_id, signer=match.signer, about=form.about)
+                copies = _copies_colleagues(act, view.letter_id)
+                db.run(
+                    service.add_signer,
+                    actor,
+                    round_id=round_id,
+                    signer=match.signer,
+                    about=form.about,
+                    copy_colleagues=copies,
+                )
             except StepUpRequiredError as error:
                 status = error.status
             except PortalError as error:
@@ -91,6 +101,12 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                 return flash_and_redirect(_describe_result(match), "signoffs.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
     return render_template("sending/add_signer.html", question=question, **context), status
+
+
+def _copies_colleagues(act: Actor, letter_id: str) -> bool:
+    """Return False if staff turned copies off when they sent the letter."""
+    terms = db.read(find_terms, act, letter_id=letter_id)
+    return terms is None or terms.copy_colleagues is not False
 
 
 def _describe_result(match: Match) -> LazyMessage:

@@ -22,8 +22,10 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
+from portal.identity.people.email_addresses import address_key
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members import service as members
+from portal.members.people.colleagues import list_colleagues
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
@@ -266,6 +268,7 @@ def _submit(
             (form.message.data or "").strip(),
             form.get_link_choice(),
             numbered_requests=_confirm_requests(act, letter_review),
+            copy_colleagues=form.get_copy_choice(),
         ),
         "letter_id": letter_review.letter.id,
         "signers": [match.signer for match in letter_review.matches],
@@ -356,6 +359,7 @@ def _render_review(
         newcomers=db.read(service.list_newcomers, act, review=letter_review),
         replaced=db.fetch(find_replaced_signers, addresses),
         outgoing=db.fetch(find_outgoing_signers, campaign_id, addresses),
+        colleagues=_list_copied(addresses),
         categories=categories,
         kinds=CONDITION_KIND_LABELS,
         hidden_kinds=list_hidden_rule_kinds(categories, letter_review.frame),
@@ -363,6 +367,21 @@ def _render_review(
     )
     failed = problems or editor.wrong or form.errors
     return page, Conflict.status if stale else editor.status if failed else 200
+
+
+def _list_copied(signers: dict[str, str]) -> dict[str, list[str]]:
+    """Return the colleagues' names by member id, apart from the addresses in *signers*."""
+    return {
+        member_id: names
+        for member_id, people in db.fetch(list_colleagues, list(signers)).items()
+        if (
+            names := [
+                one.name or one.email
+                for one in people
+                if address_key(one.email) != address_key(signers[member_id])
+            ]
+        )
+    }
 
 
 @route(bp, "/drafts/<letter_id>/preview.pdf", Permission.round_open)

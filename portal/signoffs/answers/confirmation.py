@@ -17,7 +17,7 @@ from portal import db
 from portal.campaigns.choices import narrow_consents
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
+from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.signoffs import preconditions
 from portal.signoffs.answers.entry import (
@@ -71,6 +71,8 @@ def check_link_answer(
     """Raise the error that `submit_answer` would raise, as far as a link without a code may know."""
     view = link.round
     assert view is not None  # A draft takes no answers.
+    if link.is_copy:
+        raise Forbidden(msg("Only your company’s signer can sign this letter."))
     if is_answer_recorded(session, view.id, link.member_id, key):
         return  # The response was lost. Lead to the receipt, even if this answer closed the round.
     preconditions.require_open(view, act)

@@ -104,6 +104,15 @@ class SigningPage:
     own: CompanyData | None = None
     next_round_id: str | None = None
     asks_name: bool = False
+    is_copy: bool = False
+    """Whether the reader is a colleague who is copied, and cannot answer."""
+
+    @property
+    def signer_name(self) -> str:
+        """The name of the company's signer, or an empty string if it has none."""
+        if isinstance(self.request, LinkView) and self.is_copy:
+            return self.request.signer_name
+        return self.request.name if self.request else ""
 
     @property
     def company_name(self) -> str:
@@ -211,6 +220,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             printed_person=get_last_printed_person(session, view.letter_id, line.member_id),
             marked=list_marked_titles(session, view, submission) if submission and is_open else (),
         ),
+        is_copy=bool(act.grant and act.grant.is_copy),
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
         asks_name=bool(ballot.acts and find_name_to_confirm(session, view, line.member_id)),
     )
@@ -266,7 +276,9 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         mentions=get_mention_notice(session, view, line),
         digests=get_current_digests(view, None),
         is_open=view.accepts_answers(act.at),
-        can_answer=view.accepts_answers(act.at) and not _joined_by_signing(session, view, line),
+        can_answer=view.accepts_answers(act.at)
+        and not (link.is_copy or _joined_by_signing(session, view, line)),
+        is_copy=link.is_copy,
     )
 
 

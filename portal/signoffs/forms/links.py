@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
+from dataclasses import replace
 from enum import StrEnum
 from typing import Final
 
 from flask_babel import gettext as _
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField
-from wtforms import HiddenField, SelectField, StringField, TextAreaField
+from wtforms import BooleanField, HiddenField, RadioField, SelectField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length
 
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
 from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.document import Document
 from portal.drafting.text.inline import to_plain_text
+from portal.members.people.colleagues import CompanyPerson
 from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.forms.answers import SignoffForm
 from portal.web.form_recovery import SavedForm, load_saved_form
@@ -103,14 +106,29 @@ class SignInCodeForm(ResumeForm):
 
 
 class ColleagueForm(Form):
-    """The colleague who should sign, or upload the works list."""
+    """The colleague who should sign, or upload the works list: one of the company's people, or a new one."""
 
-    name = StringField(_l("Their full name"), validators=[InputRequired(), Length(max=200)])
+    person = RadioField(_l("Whom do you want to ask?"), validate_choice=False)
+    name = StringField(_l("Their full name"), validators=[Length(max=200)])
     email = StringField(
-        _l("Their email address"),
-        validators=[InputRequired(), Length(max=254)],
-        render_kw={"inputmode": "email"},
+        _l("Their email address"), validators=[Length(max=254)], render_kw={"inputmode": "email"}
     )
+    keep_copied = BooleanField(_l("Keep me copied on this letter"), default=True)
+
+    def offer(self, people: Sequence[CompanyPerson]) -> None:
+        """List the company's people, followed by the choice of typing someone else's details."""
+        self.person.choices = [
+            *((person.email, " · ".join(filter(None, (person.name, person.email)))) for person in people),
+            ("", _("Someone else")),
+        ]
+
+    def get_colleague(self, people: Sequence[CompanyPerson]) -> CompanyPerson:
+        """Return the person whose address was typed, or else the one who was selected."""
+        name, email = self.name.data or "", (self.email.data or "").strip()
+        chosen = next((person for person in people if person.email == self.person.data), None)
+        return (
+            replace(chosen, name=name or chosen.name) if chosen and not email else CompanyPerson(email, name)
+        )
 
 
 _EXCERPT_LENGTH: Final = 60

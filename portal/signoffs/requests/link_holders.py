@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from functools import partial
-from itertools import product
 
 from sqlalchemy.orm import Session
 
@@ -14,7 +13,7 @@ from portal.drafting import service as drafting
 from portal.members.invitations.signers import is_current_member
 from portal.signoffs.emails import build_link_secret
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.requests.recipients import list_letter_signers
+from portal.signoffs.requests.recipients import list_letter_copies, list_letter_signers
 from portal.signoffs.requests.stage import get_stage
 
 
@@ -30,10 +29,13 @@ def find_link_holders(session: Session, campaign_id: str, member_ids: Collection
             build_secret=partial(build_link_secret, recipient=person),
             comments_due=session.get_one(SignatureRequest, person.id).comments_due,
         )
-        for letter_id, for_works in product(letter_ids, (False, True))
-        for member_id, person in list_letter_signers(
-            session, letter_id, member_ids, for_works=for_works
-        ).items()
+        for letter_id in letter_ids
+        for for_works, people in (
+            (False, list_letter_signers(session, letter_id, member_ids).items()),
+            (True, list_letter_copies(session, letter_id, member_ids)),
+            (True, list_letter_signers(session, letter_id, member_ids, for_works=True).items()),
+        )
+        for member_id, person in people
         if is_current_member(session, member_id)
         and get_stage(session, letter_id, member_id).assurance is Assurance.standard
     ]

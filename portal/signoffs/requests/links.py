@@ -289,7 +289,7 @@ def queue_request_emails(
             "message": row.message,
             "sender": senders[row.sent_by].name if row.sent_by else "",
             "for_works": is_only_for_works(row),
-            **({"signer": signer_names.get(row.member_id, "")} if row.is_copy else {}),
+            "signer": signer_names.get(row.member_id, ""),
             "needs_sign_in": row.id in signing_in,
             "is_issuer": stage.round is not None and row.member_id in list_issuer_ids(stage.round.frame),
         }

@@ -29,7 +29,7 @@ class RequestedSigner(LinkRecipient):
 
     @classmethod
     def from_request(cls, row: Any, member_names: Mapping[str, str]) -> Self:
-        return cls(row.id, row.email, row.language, row.name, member_names)
+        return cls(row.id, row.email, row.language, row.name, member_names, is_copy=row.is_copy)
 
     @classmethod
     def create_secrets(
@@ -43,11 +43,12 @@ class RequestedSigner(LinkRecipient):
 
 
 def list_round_recipients(
-    session: Session, round_id: str, member_ids: Iterable[str], *roles: Role
+    session: Session, round_id: str, member_ids: Iterable[str], *roles: Role, with_copies: bool = False
 ) -> Mapping[str, tuple[members.Recipient, ...]]:
     """Return each member's recipients, limited to *roles* if given. The caller must check permissions.
 
-    A requested signer counts as a signatory, and has the request's id in place of a seat's.
+    A requested signer counts as a signatory, and has the request's id in place of a seat's. So has a copied
+    colleague, who is included only *with_copies*.
     """
     unique_ids = set(member_ids)
     if roles and Role.signatory not in roles:
@@ -56,6 +57,7 @@ def list_round_recipients(
         signers = _select_member_signers(session, round_id, *unique_ids)
     else:
         signers = _select_round_signers(session, round_id)
+    signers = [row for row in signers if with_copies or not row.is_copy]
     may_have_seats = unique_ids - {row.member_id for row in signers if row.kind == SUPPORTER_KIND}
     recipients = {
         member_id: tuple(
@@ -79,8 +81,11 @@ def list_letter_signers(
     session: Session, letter_id: str, member_ids: Iterable[str], *, for_works: bool = False
 ) -> Mapping[str, RequestedSigner]:
     """Return each member's requested signer, or its colleague *for_works*. The caller checks permissions."""
-    query = _select_current(for_works).where(
-        is_for_letter(letter_id), SignatureRequest.member_id.in_(set(member_ids))
+    query = _select_current().where(
+        SignatureRequest.for_works == for_works,
+        ~SignatureRequest.is_copy,
+        is_for_letter(letter_id),
+        SignatureRequest.member_id.in_(set(member_ids)),
     )
     rows = {row.member_id: row for row in reversed(session.execute(query).all())}
     return {
@@ -90,27 +95,32 @@ def list_letter_signers(
     }
 
 
+def list_letter_copies(
+    session: Session, letter_id: str, member_ids: Iterable[str]
+) -> list[tuple[str, RequestedSigner]]:
+    """Return the colleagues who are copied, each after its member's id. The caller checks permissions."""
+    is_wanted = SignatureRequest.is_copy & SignatureRequest.member_id.in_(set(member_ids))
+    rows = session.execute(_select_current().where(is_for_letter(letter_id), is_wanted)).all()
+    names = members.member_names(session, {row.member_id for row in rows})
+    return [(row.member_id, RequestedSigner.from_request(row, names[row.member_id])) for row in rows]
+
+
 def list_draft_readers(session: Session, letter_id: str) -> list[RequestedSigner]:
     """Return the signers and colleagues who were last asked about the letter as a draft. No access check."""
     is_for_draft = is_for_letter(letter_id) & SignatureRequest.round_id.is_(None)
     return [
         RequestedSigner.from_request(row, member.names)
-        for for_works in (False, True)
-        for row in session.execute(_select_current(for_works).where(is_for_draft)).all()
+        for row in session.execute(_select_current().where(is_for_draft)).all()
         if (member := members.load_member(session, row.member_id)).left_at is None
     ]
 
 
-def _select_current(for_works: bool) -> sa.Select[Any]:
+def _select_current() -> sa.Select[Any]:
     """Select the current requests, newest first, except those to disabled accounts."""
     person = identity.people_subquery("signer")
     disabled = sa.select(sa.func.lower(person.c.email)).where(person.c.disabled)
     return (
         sa.select(SignatureRequest.__table__)
-        .where(
-            SignatureRequest.for_works if for_works else ~SignatureRequest.for_works,
-            ~SignatureRequest.is_copy,
-        )
         .where(IS_CURRENT, SignatureRequest.email_key.not_in(disabled))
         .order_by(SignatureRequest.id.desc())
     )
@@ -119,7 +129,8 @@ def _select_current(for_works: bool) -> sa.Select[Any]:
 def _build_signer_query(round_id: str) -> sa.Select[Any]:
     is_on_roll = sa.and_(RollEntry.round_id == round_id, RollEntry.member_id == SignatureRequest.member_id)
     query = (
-        _select_current(for_works=False)
+        _select_current()
+        .where(~SignatureRequest.for_works | SignatureRequest.is_copy)
         .add_columns(RollEntry.names, RollEntry.kind)
         .join(RollEntry, is_on_roll)
     )

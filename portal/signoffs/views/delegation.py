@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
@@ -13,6 +15,7 @@ from portal.core.permissions import Permission
 from portal.signoffs.answers import participation
 from portal.signoffs.forms.links import ColleagueForm
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.copies import list_successors
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -40,19 +43,24 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         if stage.round is None:
             return redirect(url_for("signoffs.letter", letter_id=stage.letter_id), 303)
         return redirect(url_for("signoffs.sign", round_id=stage.round.id, _anchor="delegate"), 303)
-    new_request = None
+    new_request, member_id = None, act.member_id or ""
+    people = db.fetch(list_successors, stage, member_id)
+    form.offer(people)
     if form.validate_on_submit():
-        member_id = act.member_id or ""
         current = db.read(requests.list_letter_requests, act, letter_id=stage.letter_id).get(member_id)
+        colleague = form.get_colleague(people)
+        hand_over = partial(
+            requests.request_signature, title=colleague.title, keep_copied=form.keep_copied.data
+        )
         with form.catch_errors(PortalError, inline=False):
             new_request = db.run(
-                requests.request_works if for_works else requests.request_signature,
+                requests.request_works if for_works else hand_over,
                 act,
                 letter_id=stage.letter_id,
                 member_id=member_id,
-                name=form.name.data or "",
-                email=form.email.data or "",
-                language=current.language if current else act.language,
+                name=colleague.name,
+                email=colleague.email,
+                language=colleague.language or (current.language if current else act.language),
             )
     if new_request is not None and for_works:
         message = msg("We have asked %(name)s to upload the works list.", name=new_request.name)
@@ -71,5 +79,6 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         problems=form.problems,
         for_works=for_works,
         sent=new_request,
+        has_people=bool(people),
     )
     return page, form.status_code

@@ -5,7 +5,7 @@ from __future__ import annotations
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import HiddenField, SelectMultipleField, StringField
+from wtforms import BooleanField, HiddenField, SelectMultipleField, StringField
 from wtforms.validators import InputRequired, Length
 from wtforms.widgets import CheckboxInput
 
@@ -39,6 +39,7 @@ class SignerForm(StepUpForm):
         option_widget=CheckboxInput(),
         validate_choice=False,  # A case whose signer has changed since the page was shown is left alone.
     )
+    keep_copied = BooleanField(_l("Keep the current signer copied"))
     checked = HiddenField()
     """The address whose other uses were shown. A client that omits this field is told afterwards."""
 
@@ -72,6 +73,7 @@ def request_signer(
                 name=form.name.data,
                 email=form.email.data,
                 about=form.about,
+                keep_copied=form.keep_copied.data,
             )
             for message in uses:
                 flash_message(message)
