@@ -28,10 +28,12 @@ from portal.letters.register.queries import select_any_issue
 from portal.letters.service import get_embargo_end
 from portal.letters.signer_summary import find_letter_withdrawal
 from portal.members import service as members
+from portal.members.aliases import select_any_alias
 from portal.members.invitations.referrals import select_any_unsettled
 from portal.members.seats.authority import select_pending_claim_count
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.answers.company_names import list_unconfirmed_names
 from portal.signoffs.offline.queries import list_offline_answers, select_any_answer
 from portal.signoffs.sign_on.models import select_pending_count
 
@@ -230,6 +232,7 @@ def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Execut
         select_pending_count(letter_id).scalar_subquery().label("sign_on_requests"),
         select_any_pending_offer(campaign_id).label("has_offers"),
         select_any_answer(round_id).label("has_offline_answers"),
+        select_any_alias().label("has_renamed_members"),
         sa.or_(select_any_issue(campaign_id), select_any_inquiry(campaign_id)).label("has_correspondence"),
     )
 
@@ -265,6 +268,9 @@ def _list_other_todos(
         yield from _list_reservation_todos(session, act, status.round.id)
         if pending.has_offline_answers:
             yield from _list_offline_answer_todos(session, act, status.round)
+        # Once the letter is approved, the officer's summary reports these names.
+        if pending.has_renamed_members and status.stage is LetterStage.signing:
+            yield from _list_name_todos(session, status.round)
     if pending.has_offers:
         yield _build_campaign_todo(
             status,
@@ -291,6 +297,19 @@ def _list_other_todos(
         )
         yield from _list_correspondence_todos(session, status, overview)
         yield from _list_supplement_todos(session, act, status)
+
+
+def _list_name_todos(session: Session, round_: signoffs.RoundView) -> Iterable[TodoItem]:
+    """Yield a task for each company that has signed, and has yet to confirm its corrected name."""
+    for member_id, old, new in list_unconfirmed_names(session, round_):
+        message = msg(
+            "%(new)s has not confirmed its corrected name, so the letter prints “%(old)s”. "
+            "Names cannot change after the first countersignature.",
+            old=old,
+            new=new,
+        )
+        values, label = {"member_id": member_id}, msg("View company")
+        yield TodoItem(message, "members.show", values, label, Permission.member_read, optional=True)
 
 
 def _list_claim_todos(status: CampaignStatus) -> Iterable[TodoItem]:

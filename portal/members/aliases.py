@@ -27,6 +27,15 @@ def map_aliases(session: Session) -> Mapping[str, list[str]]:
 
 @db.prepared_query
 def _select_renamed_or_merged() -> sa.Executable:
-    merged_ids = sa.union(sa.select(Merged.member_id), sa.select(Merged.into_id))
     query = sa.select(Member.id, Member.names, Member.legal_name, Member.former_names, Member.left_at)
-    return query.where(Member.former_names.is_not(None) | Member.id.in_(merged_ids))
+    return query.where(_has_alias())
+
+
+def select_any_alias() -> sa.Exists:
+    """Return an SQL condition without which `map_aliases` is empty."""
+    return sa.exists().where(_has_alias())
+
+
+def _has_alias() -> sa.ColumnElement[bool]:
+    merged_ids = sa.union(sa.select(Merged.member_id), sa.select(Merged.into_id))
+    return Member.former_names.is_not(None) | Member.id.in_(merged_ids)

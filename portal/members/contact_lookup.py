@@ -17,3 +17,10 @@ def query_contacts(email: str) -> sa.Executable:
         contacts.where(sa.func.lower(Member.contact_email) == email, Member.left_at.is_(None)),
         colleagues.where(sa.func.lower(Colleague.email) == email, Member.left_at.is_(None)),
     )
+
+
+@db.prepared_query
+def query_unjoined_contacts(email: str) -> sa.Executable:
+    """Select the ids of the members whose contact has this lower-case address and has not joined."""
+    is_waiting = Member.joined_at.is_(None) & Member.left_at.is_(None)
+    return sa.select(Member.id).where(sa.func.lower(Member.contact_email) == email, is_waiting)

@@ -135,7 +135,10 @@ class Member(Base):
         Json, nullable=True, comment="the contact's corrections, by field"
     )
     proposed_at: Mapped[datetime | None] = mapped_column(
-        Instant, comment="when the proposer of the names joined"
+        Instant, comment="when the contact corrected their own name or job title"
+    )
+    first_asked_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="when it was first sent a letter"
     )
     search_key: Mapped[str] = mapped_column(
         sa.Text, comment="names, reading and codes: portal.core.normalization.build_search_text"

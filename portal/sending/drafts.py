@@ -33,7 +33,7 @@ from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.history import find_newer_contacts, get_current_signers
+from portal.signoffs.requests.history import find_newer_contacts, get_current_signers, map_corrected_signers
 from portal.signoffs.requests.privacy import list_requested_people
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.requests.signer_fields import get_signer_fields
@@ -182,6 +182,17 @@ def _update_contacts(session: Session, letter_id: str, signers: Iterable[Signer]
         yield replace(signer, name=member.contact_name, title=member.contact_title) if member else signer
 
 
+def _apply_own_corrections(session: Session, signers: Iterable[Signer]) -> tuple[Signer, ...]:
+    """Return an earlier letter's signers with the names and job titles that they have corrected since."""
+    corrected = map_corrected_signers(session)
+    return tuple(
+        replace(signer, name=member.contact_name, title=member.contact_title)
+        if (member := corrected.get((signer.member_id or "", address_key(signer.email), signer.name)))
+        else signer
+        for signer in signers
+    )
+
+
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
     """Return the stored list or, if there is none, the letter's current signers.
 
@@ -196,15 +207,16 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
         is_sent = any(view.leads_to_letter for view in list_letter_rounds(session, letter_id))
         return () if is_sent else list_late_signers(session, act, letter=letter)
     sent_requests = requests.list_letter_requests(session, act, letter_id=letter_id)
-    if not sent_requests and letter.number > 1:
+    if is_continued := not sent_requests and letter.number > 1:
         sent_requests = _get_continuing_signers(session, act, letter)
-    return tuple(
+    signers = tuple(
         Signer(member.names.get(member.language, ""), member_id=member.member_id, **request.signer_fields)
         for member in sorted(
             members.roll_members(session, sent_requests), key=lambda member: member.member_id
         )
         if (request := sent_requests[member.member_id])
     )
+    return _apply_own_corrections(session, signers) if is_continued else signers
 
 
 def _get_continuing_signers(
@@ -270,7 +282,7 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
         for signer in suggest_signers(session, act)
         if signer.member_id in waiting
     )
-    return tuple(signer for signer in signers if signer.name)
+    return _apply_own_corrections(session, (signer for signer in signers if signer.name))
 
 
 def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> list[Signer]:
@@ -317,4 +329,4 @@ def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
                 title=member.contact_title if name and name == member.contact_name else "",
             )
         )
-    return tuple(suggestions)
+    return _apply_own_corrections(session, suggestions)

@@ -74,13 +74,7 @@ def register_jobs(jobs: JobRegistry) -> None:
 
 def _handle_member_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
     for view in db.fetch(list_unissued_rounds, payload["member_id"]):
-        db.run(
-            request_name_confirmation,
-            act,
-            round_id=view.id,
-            member_id=payload["member_id"],
-            proposal=payload.get("proposal"),
-        )
+        db.run(request_name_confirmation, act, round_id=view.id, member_id=payload["member_id"])
 
 
 def _handle_person_renamed(act: Actor, payload: Mapping[str, Any]) -> None:

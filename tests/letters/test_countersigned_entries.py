@@ -12,6 +12,7 @@ from portal.core.errors import Conflict, StaleDataError
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
+from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record.supporters import list_all_named
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
@@ -24,6 +25,7 @@ from portal.signoffs.schedule.entries import list_entries, require_entries_seen
 from portal.signoffs.supporters import list_all_supporters
 from tests.application.small_app import client_of
 from tests.faults.clients import hidden_fields
+from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.support.queued_mail import list_mail
@@ -309,6 +311,24 @@ def test_name_confirmed_after_the_officer_looked_is_shown_first_and_sorted(case)
     with pytest.raises(StaleDataError, match="Zephyr Games confirmed its corrected name"):
         case.countersign(0, manifest)
     assert case.seal() == ["Company 1, Inc.", "Company 2, Inc.", "Zephyr Games"]
+    certificate = " ".join(extract_pdf_text(render_certificate_pdf(case.record)).split())
+    assert certificate.count("Previous name: Company 0, Inc.") == 1
+    assert f"Corrected name confirmed by: {signer.person_name}" in certificate
+
+
+@pytest.mark.integration
+def test_carried_signature_keeps_the_evidence_of_its_confirmed_name(supplement):
+    scenario, shown = supplement.scenario, supplement.read_manifest()
+    signer = scenario.signatories[scenario.member_ids[2]]
+    scenario.sign(2, consents=PUBLIC)
+    rename_company(scenario, 2, "Zephyr Games")
+    db.run(confirm_name, signer, round_id=scenario.round.id, shown=digest_of("Zephyr Games"))
+    supplement.countersign(0, shown)
+    supplement.seal()
+    supplement.open_supplement()
+    assert supplement.seal() == ["Zephyr Games"]
+    evidence = supplement.record["counted"]["answers"][signer.member_id]["evidence"]
+    assert dict(evidence)["Previous name"].startswith("Company 2, Inc.")
 
 
 @pytest.mark.integration

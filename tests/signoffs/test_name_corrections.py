@@ -1,6 +1,5 @@
 """Correcting a company's or a signer's name disturbs nobody else."""
 
-from dataclasses import replace
 from datetime import timedelta
 
 import lxml.html
@@ -10,13 +9,19 @@ from portal import db
 from portal.campaigns.models import Campaign
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, StaleDataError
+from portal.core.permissions import Role
 from portal.members import service as members
+from portal.members.invitations.joining import decide_proposed_names
 from portal.members.models import Member
 from portal.signoffs import service as signoffs
-from portal.signoffs.answers.company_names import confirm_name
+from portal.signoffs.answers.company_names import confirm_name, list_confirmations, prepare_name
 from portal.signoffs.receipts.document import verify_receipt
+from portal.signoffs.receipts.labels import describe_name_confirmation
+from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.roll import digest_roll
+from tests.faults.clients import hidden_fields
+from tests.signoffs.answers.test_preparation import add_colleague, set_two_person_rule
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS
 from tests.support.queued_mail import list_mail
@@ -165,7 +170,8 @@ def test_link_confirms_with_its_code_and_reveals_nothing_without_it(site, round_
     site.scenario.sign(0, company_name="")
     assert (get_printed_name(site.scenario), read_link()) == (OLD, unsigned)
     signer.confirm(signer.start(task="view"))
-    assert "Company name confirmed." in press_confirm(signer.client, f"/rounds/{round_id}/sign")
+    path = f"/rounds/{round_id}/name"
+    assert "Company name confirmed." in signer.send(signer.client.get(path), path, title="Counsel").text
     assert (get_printed_name(site.scenario), read_link()) == (NEW, unsigned)
     rename_company(site.scenario, 0, OLD)
     assert "Company name confirmed." in press_confirm(signer.client, f"/rounds/{round_id}/sign")
@@ -218,15 +224,10 @@ def test_staff_are_asked_to_verify_a_renamed_signer_for_a_strict_letter(scenario
     assert scenario.sign(0).signoff.approves
 
 
-def propose_name(scenario, **changes):
+def propose_name(scenario):
     def update(session, act):
-        values = {
-            "contact_email": EMAIL,
-            "joined_at": act.at,
-            "proposed_at": act.at,
-            "proposed_names": {"name_en": NEW},
-        }
-        session.query(Member).filter_by(id=scenario.member_ids[0]).update(values | changes)
+        values = {"contact_email": EMAIL, "joined_at": act.at, "proposed_names": {"name_en": NEW}}
+        session.query(Member).filter_by(id=scenario.member_ids[0]).update(values)
 
     db.run(update, scenario.staff)
 
@@ -246,31 +247,115 @@ def test_proposal_is_shown_only_to_staff_and_its_company_until_countersigned(sit
     assert NEW not in site.get(scenario.staff, status)
 
 
-@pytest.mark.parametrize(
-    ("case", "expected"),
-    [
-        ("own", (NEW, False)),
-        ("other address", (OLD, True)),
-        ("earlier contact", (OLD, True)),
-        ("other spelling", (OLD, True)),
-        ("countersigned", (OLD, False)),
-    ],
-)
-def test_only_the_signers_exact_proposal_counts_as_confirmation(site, round_id, case, expected):
+def test_signers_own_proposal_must_still_be_confirmed(site, round_id):
     scenario, signer = site.scenario, request_signer(site, round_id)
-    changes = {
-        "other address": {"contact_email": "office@company.example"},
-        "earlier contact": {"proposed_at": scenario.staff.at - timedelta(days=1)},
-        "other spelling": {"proposed_names": {"name_en": NEW.upper()}},
-    }
-    propose_name(scenario, **changes.get(case, {}))
+    propose_name(scenario)
     signer.confirm(signer.start())
-    if case == "countersigned":
-        scenario.submissions.clear()
-        scenario.carry(1, 2)
-        scenario.countersign()
-    member = db.fetch(members.load_member, scenario.member_ids[0])
-    row = replace(members.MemberRow.from_view(member), names={**member.names, "en": NEW})
-    db.run(members.edit_member, scenario.staff, member_id=member.id, row=row, shown=member.digest)
+    member_id, shown = scenario.member_ids[0], {"name_en": NEW}
+    db.run(decide_proposed_names, scenario.staff, member_id=member_id, shown=shown, accept=True)
     run_jobs(scenario.staff.at)
-    assert (get_printed_name(scenario), bool(list_mail(REQUEST))) == expected
+    assert get_printed_name(scenario) == OLD
+    assert list_mail(REQUEST)
+
+
+def test_status_shows_an_unconfirmed_name_while_signing_is_open(site, round_id):
+    signer, notice = request_signer(site, round_id), f"{NEW} has not confirmed its corrected name"
+    signer.confirm(signer.start())
+    rename_company(site.scenario, 0, NEW)
+    rename_company(site.scenario, 1, "Unanswered Books")
+    page = site.get(site.scenario.staff, f"/rounds/{round_id}")
+    assert notice in page
+    assert "Unanswered Books has not" not in page
+    press_confirm(signer.client, f"/rounds/{round_id}/sign")
+    assert notice not in site.get(site.scenario.staff, f"/rounds/{round_id}")
+
+
+def test_only_the_new_signer_confirms_and_must_declare_authority(site, round_id):
+    scenario, former, path = site.scenario, request_signer(site, round_id), f"/rounds/{round_id}/name"
+    former.confirm(former.start())
+    rename_company(scenario, 0, NEW)
+    fields = hidden_fields(former.client.get(path).text)
+    person = {"name": "Rin Oda", "email": "rin@company.example", "language": "en"}
+    db.run(request_signature, scenario.staff, round_id=round_id, member_id=scenario.member_ids[0], **person)
+    former.client.post(path, data=fields)
+    successor = Signer(site, person["email"])
+    successor.confirm(successor.start(task="view"))
+    assert "Enter your job title." in press_confirm(successor.client, path)
+    assert get_printed_name(scenario) == OLD
+    successor.send(successor.client.get(path), path, title="Director")
+    assert get_printed_name(scenario) == NEW
+    rows = describe_confirmation(scenario)
+    assert rows["Corrected name confirmed by"].startswith("Rin Oda ")
+    assert rows["Basis of authority (name confirmation)"] == "Director"
+
+
+def test_code_session_cannot_confirm_once_a_second_factor_is_required(site, round_id):
+    signer, path = request_signer(site, round_id), f"/rounds/{round_id}/name"
+    signer.confirm(signer.start())
+    rename_company(site.scenario, 0, NEW)
+    fields = hidden_fields(signer.client.get(path).text)
+    configure(second_factor_for_all=True)
+    signer.client.post(path, data=fields)
+    assert get_printed_name(site.scenario) == OLD
+
+
+def test_renamed_signer_cannot_confirm_at_strict(scenario):
+    configure(assurance="strict")
+    scenario.open()
+    scenario.sign(0)
+    rename_company(scenario, 0, NEW)
+    rename_signer(scenario, 0, "Samuel Reed")
+    with pytest.raises(Forbidden):
+        confirm_new_name(scenario)
+
+
+def describe_confirmation(scenario):
+    (evidence,) = db.fetch(list_confirmations, scenario.now())[scenario.member_ids[0]]
+    return {label.render("en"): value for label, value in describe_name_confirmation(evidence, "en")}
+
+
+@pytest.mark.both_databases
+def test_two_person_rule_needs_a_colleague_to_prepare_this_name(scenario):
+    def prepare(act, name):
+        db.run(prepare_name, act, round_id=scenario.round.id, shown=digest_of(name))
+
+    scenario.open()
+    scenario.sign(0)
+    set_two_person_rule(scenario)
+    clerk = add_colleague(scenario, Role.contributor)
+    rename_company(scenario, 0, "Zephir Games")
+    prepare(clerk, "Zephir Games")
+    rename_company(scenario, 0, NEW)
+    prepare(scenario.signatories[scenario.member_ids[0]], NEW)
+    with pytest.raises(Conflict, match="A colleague must check"):
+        confirm_new_name(scenario)
+    prepare(clerk, NEW)
+    assert get_printed_name(scenario) == OLD
+    assert db.fetch(signoffs.get_latest_prepared_answer, scenario.round.id, clerk.member_id) is None
+    confirm_new_name(scenario)
+    assert get_printed_name(scenario) == NEW
+    assert describe_confirmation(scenario)["Prepared by (name confirmation)"].startswith("Clerk ")
+
+
+def test_colleague_sends_the_name_to_the_signer_under_the_two_person_rule(site):
+    scenario = site.scenario
+    view = scenario.open(deadline=scenario.staff.at + timedelta(days=3))
+    scenario.sign(0)
+    clerk, path = add_colleague(scenario, Role.contributor), f"/rounds/{view.id}/name"
+    rename_company(scenario, 0, NEW)
+    assert site.client(clerk).get(path).status_code == 403
+    set_two_person_rule(scenario)
+    assert "A colleague must check" in site.get(site.member(0), path)
+    assert "Check name" in site.get(clerk, f"/rounds/{view.id}/sign")
+    fields = hidden_fields(site.get(clerk, path))
+    site.client(clerk).post(path, data=fields)
+    assert get_printed_name(scenario) == OLD
+    assert site.client(clerk).post(path, data=fields | {"do": "prepare"}).status_code == 303
+    assert list_mail(REQUEST)[-1][1]["prepared_by"] == "Clerk"
+    press_confirm(site.client(site.member(0)), path)
+    assert get_printed_name(scenario) == NEW
+
+
+def test_proposal_that_an_earlier_version_accepted_is_not_called_confirmed():
+    rows = describe_name_confirmation({"earlier_name": OLD, "proposal": {}}, "en")
+    assert "not confirmed by the signer" in rows[-1][1]

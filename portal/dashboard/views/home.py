@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from flask import Response, redirect, render_template, url_for
+from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
 
@@ -36,8 +36,13 @@ _LETTERS_PER_PAGE: Final = 20
 
 @public(bp, "/")
 def home() -> ResponseReturnValue:
-    """Show the home page for an anonymous user, a member or staff."""
+    """Show the home page for an anonymous user, a member or staff.
+
+    With ``?sign_in``, an anonymous user is asked to sign in first.
+    """
     act = current_actor()
+    if not current_user.is_authenticated and "sign_in" in request.args:
+        return redirect(url_for("identity.sign_in", next=url_for("desk.home")), 303)
     if not current_user.is_authenticated:
         public_letters = db.fetch(letters.list_current_letters, limit=5)
         return render_template(

@@ -23,6 +23,7 @@ from portal.letters.record.schema import ScheduledWork
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AmendmentView
+from portal.signoffs.answers.company_names import list_confirmations
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.quorum.rules import NO_MINIMUM
@@ -51,6 +52,7 @@ def build_vote_summary(
     conditions = () if frozen.rule["condition"] == NO_MINIMUM else frozen.verdict.conditions
     answers = tally.current_signoffs(session, frozen.round_id, act.at)
     wordings = tuple(dict.fromkeys(match_language(code) or SOURCE_LANGUAGE for code in languages))
+    confirmations = list_confirmations(session, round_)
     return {
         "opened_at": _format_utc(round_.opened_at),
         "deadline": _format_utc(round_.deadline),
@@ -63,7 +65,9 @@ def build_vote_summary(
         "works": summarize_works(listed),
         "amendments": summarize_amendments(round_.amendments),
         "answers": {
-            signoff.member_id: _summarize_in_languages(signoff, wordings)
+            signoff.member_id: _summarize_in_languages(
+                signoff, wordings, confirmations.get(signoff.member_id, ())
+            )
             for signoff in (
                 *answers.values(),
                 *frozen.signoffs,
@@ -129,9 +133,16 @@ def _summarize_procedure(session: Session, frozen: IssuanceSnapshot) -> dict[str
     }
 
 
-def _summarize_in_languages(signoff: SignoffView, languages: Sequence[str]) -> dict[str, Any]:
-    """Return `summarize_answer` with the evidence in each language in turn."""
-    evidence = [row for language in languages for row in summarize_answer(signoff, language)["evidence"]]
+def _summarize_in_languages(
+    signoff: SignoffView, languages: Sequence[str], name_confirmations: Sequence[Mapping[str, Any]] = ()
+) -> dict[str, Any]:
+    """Return `summarize_answer` with the evidence, and that of corrected names, in each language in turn."""
+    evidence = []
+    for language in languages:
+        evidence += summarize_answer(signoff, language)["evidence"]
+        for confirmation in name_confirmations:
+            rows = labels.describe_name_confirmation(confirmation, language)
+            evidence += [[name.render(language), value] for name, value in rows]
     return {"digest": signoff.digest, "evidence": evidence}
 
 

@@ -5,7 +5,7 @@ Joining creates no user, seat or session. It is recorded on the member, because 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from datetime import datetime
 
@@ -19,11 +19,12 @@ from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationE
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
+from portal.members.contact_lookup import query_unjoined_contacts
 from portal.members.dto import MemberView
 from portal.members.invitations.answers import lock_open_invitation_by_token
 from portal.members.invitations.revocation import describe_invitation
 from portal.members.invitations.service import get_invitee_name_error
-from portal.members.models import INVITATION_MOVES, Invitation, InvitationState, Member
+from portal.members.models import INVITATION_MOVES, OFFERS_SEAT, Invitation, InvitationState, Member
 from portal.members.registry.service import edit_member, member_view
 from portal.members.registry.validation import MemberRow, get_member_row_errors
 from portal.members.seats.service import list_active_seats
@@ -78,10 +79,12 @@ def join_as_contact(
         INVITATION_MOVES, invitation.state, InvitationState.accepted, describe_invitation(invitation)
     )
     invitation.answered_at = member.joined_at = act.at
+    if (name, title) != (member.contact_name, member.contact_title):
+        member.proposed_at = act.at
     member.contact_name, member.contact_title = name, title
     member.contact_language = act.language
     if proposed:
-        member.proposed_names, member.proposed_at = proposed, act.at
+        member.proposed_names = proposed
         _notify_staff(session, act, member, invitation.id)
     log.append(session, act, "members:invitation:joined", invitation.id, {"member": member.id})
     return proposed
@@ -110,6 +113,42 @@ def _notify_staff(session: Session, act: Actor, member: Member, invitation_id: s
         )
 
 
+def join_by_code(session: Session, act: Actor, email: str) -> None:
+    """Count a correct emailed code as joining, for each member whose contact has this address.
+
+    An invitation stays open without reminders, so that the contact can still correct their details.
+    """
+    if member_ids := [row.id for row in query_unjoined_contacts(session, email.lower())]:
+        _stop_reminders(session, member_ids)
+        session.execute(sa.update(Member).where(Member.id.in_(member_ids)).values(joined_at=act.at))
+
+
+def has_joined(session: Session, member_id: str) -> bool:
+    """Return True if the member's contact has joined without an account."""
+    return session.get_one(Member, member_id).joined_at is not None
+
+
+def record_letter_sent(session: Session, act: Actor, member_ids: Collection[str]) -> None:
+    """Record that these members were sent a letter. From then on, nobody there is reminded to join."""
+    is_first = Member.id.in_(member_ids) & Member.first_asked_at.is_(None)
+    if first_ids := session.scalars(sa.select(Member.id).where(is_first)).all():
+        _stop_reminders(session, first_ids)
+        session.execute(sa.update(Member).where(is_first).values(first_asked_at=act.at))
+
+
+def _stop_reminders(session: Session, member_ids: Collection[str]) -> None:
+    """Stop reminding the members' contacts to join. An offer of a role is still followed up."""
+    is_optional = Invitation.member_id.in_(member_ids) & ~OFFERS_SEAT
+    statement = sa.update(Invitation).where(is_optional, Invitation.state == InvitationState.pending)
+    session.execute(statement.values(remind=False))
+
+
+def list_corrected_contacts(session: Session) -> list[tuple[MemberView, datetime]]:
+    """Return each member whose contact corrected their own name or job title, with the time."""
+    query = sa.select(Member).where(Member.proposed_at >= Member.joined_at)
+    return [(member_view(row), row.proposed_at) for row in session.scalars(query) if row.proposed_at]
+
+
 def list_joined_members(session: Session, since: datetime) -> list[tuple[MemberView, str]]:
     """Return each member whose contact has joined *since*, with the name invited. No access check."""
     is_accepted = (Invitation.member_id == Member.id) & (Invitation.answered_at == Member.joined_at)
@@ -126,11 +165,6 @@ def list_name_proposals(session: Session) -> list[tuple[MemberView, Mapping[str,
 def _query_name_proposals() -> sa.Select[Member]:
     is_pending = sa.cast(Member.proposed_names, sa.Text).not_in(["{}", "null"])
     return sa.select(Member).where(is_pending, Member.left_at.is_(None)).order_by(Member.id)
-
-
-def find_proposer(session: Session, member_id: str, proposed_at: datetime) -> str | None:
-    """Return the email address that proposed a name at that time, unless the contact has changed since."""
-    return session.scalar(sa.select(Member.contact_email).filter_by(id=member_id, joined_at=proposed_at))
 
 
 def decide_proposed_names(

@@ -41,6 +41,7 @@ class _Progress:
     invitation_id: str | None = None
     sent_at: datetime | None = None
     for_contact: bool = False
+    is_only_to_join: bool = False
 
     @property
     def is_pending(self) -> bool:
@@ -84,7 +85,9 @@ def get_join_statuses(session: Session, act: Actor) -> dict[str, JoinStatus]:
     statuses = {}
     for member_id, email, joined_at, names in session.execute(query.where(Member.left_at.is_(None))):
         if joined_at and is_standard:
-            people[member_id].insert(0, _Progress(JoinState.joined, email))
+            # The invitation of a contact who joined with a code stays open, but awaits nothing.
+            rest = [person for person in people[member_id] if not person.is_only_to_join]
+            people[member_id] = [_Progress(JoinState.joined, email), *rest]
         main = _choose_main(people[member_id], email)
         others = tuple(person for person in people[member_id] if person.is_pending and person is not main)
         statuses[member_id] = JoinStatus(email, main, others, names or {})
@@ -114,11 +117,13 @@ def _load_progress(session: Session, at: datetime) -> defaultdict[str | None, li
         Invitation.sent_at,
         Invitation.expires_at,
         Invitation.for_contact,
+        Invitation.roles,
         outbox.select_message_state(INVITATION_MESSAGE_KEY).label("message_state"),
     ).where(Invitation.state.not_in([InvitationState.accepted, InvitationState.revoked]))
     for row in session.execute(invitations.order_by(Invitation.id.desc())):
+        is_only_to_join = row.for_contact and not row.roles
         people[row.member_id].append(
-            _Progress(_get_state(row, at), row.email, row.id, row.sent_at, row.for_contact)
+            _Progress(_get_state(row, at), row.email, row.id, row.sent_at, row.for_contact, is_only_to_join)
         )
     return people
 

@@ -251,6 +251,7 @@ def insert_invitation(
     """Store an invitation without emailing it, and return it with its token. Private to this package."""
     association = session.get(Association, 1)
     preferred = language or (association.language if association else SOURCE_LANGUAGE)
+    member = session.get(Member, member_id) if member_id else None
     token = secrets.token_urlsafe(32)
     row = Invitation(
         id=new_id(),
@@ -270,7 +271,7 @@ def insert_invitation(
         expires_at=act.at + INVITATION_LIFETIME,
         invited_by=act.person_id,
         by_staff=by_staff,
-        remind=True,
+        remind=bool(roles) or member is None or member.first_asked_at is None,
         reminders=0,
         follows_id=follows.id if follows else None,
     )

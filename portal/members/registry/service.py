@@ -275,11 +275,7 @@ def _replace_contact(session: Session, act: Actor, member: Member, former_email:
 def enqueue_rename_job(session: Session, act: Actor, member_id: str) -> None:
     """Have the member asked to confirm its new name in each unissued letter that it has signed."""
     key = f"{MEMBER_RENAMED_JOB}:{new_id()}"
-    member = session.get_one(Member, member_id)
-    payload: dict[str, object] = {"member_id": member_id}
-    if member.proposed_names and member.proposed_at:
-        payload["proposal"] = {"names": member.proposed_names, "at": member.proposed_at.isoformat()}
-    queue.enqueue_job(session, MEMBER_RENAMED_JOB, key, payload, act.at)
+    queue.enqueue_job(session, MEMBER_RENAMED_JOB, key, {"member_id": member_id}, act.at)
 
 
 def _get_name_key(name: str) -> tuple[str, ...]:

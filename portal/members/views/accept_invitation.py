@@ -18,7 +18,7 @@ from portal.identity.views.security import hide_url_from_referrer, resolve_link_
 from portal.members import service as members
 from portal.members.forms.joining import NAME_FIELDS, JoinForm
 from portal.members.forms.registry import AcceptInvitationForm, DeclineInvitationForm, ReferralForm
-from portal.members.invitations.joining import get_printed_names, join_as_contact
+from portal.members.invitations.joining import get_printed_names, has_joined, join_as_contact
 from portal.members.views.base import bp, switch_seat
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
@@ -38,7 +38,9 @@ def invitation(token: str) -> ResponseReturnValue:
     decline = DeclineInvitationForm(formdata=request.form if answer == "decline" else None)
     submitted: Form = {"redirect": referral, "decline": decline}.get(answer or "", accept)
     if request.method == "POST" and offer.state == "accepted" and not offer.roles:  # A double click on Join.
-        return redirect(url_for("members.invitation", token=token), 303)
+        return redirect(url_for("members.invitation", token=token, joined=1), 303)
+    if request.method != "POST" and _is_used(act, offer) and "joined" not in request.args:
+        return hide_url_from_referrer(redirect(url_for("desk.home", sign_in=1), 303))
     if request.method == "POST":
         with submitted.catch_errors(ValidationError, Conflict):
             if response := _handle_answer(act, token, submitted):
@@ -60,6 +62,15 @@ def invitation(token: str) -> ResponseReturnValue:
         and address_key(offer.email) == address_key(get_signed_in_user().email),
     )
     return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
+
+
+def _is_used(act: Actor, offer: members.InvitationView) -> bool:
+    """Return True if a member's invitation was accepted, or expired after its contact joined with a code."""
+    if offer.member_id is None:
+        return False
+    if offer.state == "pending" and offer.for_contact and not offer.roles and offer.expired(act.at):
+        return db.fetch(has_joined, offer.member_id)
+    return offer.state == "accepted"
 
 
 def _build_accept_form(offer: members.InvitationView, *, is_submitted: bool) -> Form:
@@ -93,7 +104,8 @@ def _handle_answer(act: Actor, token: str, form: Form) -> ResponseReturnValue | 
         name, title = form.contact_name.data or "", form.contact_title.data or ""
         if db.run(join_as_contact, act, token=token, name=name, title=title, company_names=names):
             flash_message(msg("The association will review your correction to the company’s name."))
-    elif isinstance(form, ReferralForm):
+        return redirect(url_for("members.invitation", token=token, joined=1), 303)
+    if isinstance(form, ReferralForm):
         db.run(
             members.redirect_invitation,
             act,

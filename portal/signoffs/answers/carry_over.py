@@ -17,7 +17,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.signoffs import emails, tally
-from portal.signoffs.answers.company_names import format_name, store_signed_name
+from portal.signoffs.answers.company_names import format_name, list_confirmations, store_signed_name
 from portal.signoffs.answers.service import store_signoffs
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import DeferredSignoff, RollEntry, Round, Signoff
@@ -58,6 +58,7 @@ def copy_signatures(
             session, act, target, lock_current(session, source.letter_id, supporter_ids)
         )
         return
+    confirmations = list_confirmations(session, source)
     for signoff in signatures:
         line = get_roll_line(session, source.id, signoff.member_id)
         if session.get(RollEntry, (target.id, signoff.member_id)) is None:
@@ -69,6 +70,8 @@ def copy_signatures(
                 target, get_roll_line(session, target.id, line.member_id)
             ):
                 store_signed_name(session, act, target.id, signed, {"signoff": signoff.digest})
+            for evidence in confirmations.get(signoff.member_id, ()):
+                store_signed_name(session, act, target.id, signed, evidence)
             store_signoffs(session, act, [_build_copy(session, act, signoff.id, target)])
 
 

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from datetime import datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -14,27 +13,27 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding
-from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, StaleDataError
+from portal.core.errors import Conflict, Forbidden, StaleDataError
 from portal.core.i18n.messages import msg
-from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
-from portal.identity.people.email_addresses import address_key
-from portal.members.invitations.joining import find_proposer
+from portal.core.permissions import POLICY, Permission, Role
+from portal.members.aliases import map_aliases
 from portal.signoffs import emails, tally
+from portal.signoffs.answers import preparation
 from portal.signoffs.answers.entry import list_printed_names
 from portal.signoffs.consents import Naming
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import RollEntry, Round, SignedName
 from portal.signoffs.preconditions import lock_roll_entry
 from portal.signoffs.receipts.document import build_actor_evidence
-from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.rounds.queries import build_round_view, get_roll_line, to_roll_line
-from portal.signoffs.rounds.signed_names import apply_current_names, apply_signed_names
+from portal.signoffs.rounds.signed_names import apply_current_names, apply_signed_names, get_signed_roll
 from portal.signoffs.seat_check import require_live_seat
 
 NAME_CHANGED_MESSAGE: Final = msg("The association has corrected your company’s name. Check it again.")
+NEEDS_COLLEAGUE_MESSAGE: Final = msg("A colleague must check the corrected name before you can confirm it.")
 
 
 def format_name(view: RoundView, line: RollLine) -> str:
@@ -64,24 +63,68 @@ def find_name_to_confirm(session: Session, view: RoundView, member_id: str) -> R
     return None if format_name(view, signed) == format_name(view, current) else current
 
 
-def confirm_name(session: Session, act: Actor, *, round_id: str, shown: str) -> None:
+def list_unconfirmed_names(session: Session, view: RoundView) -> list[tuple[str, str, str]]:
+    """Return the ID, signed name and current name of each company that has a name to confirm.
+
+    The caller checks access.
+    """
+    aliases = map_aliases(session)
+    lines = [line for line in get_signed_roll(session, view.id) if line.member_id in aliases]
+    return [
+        (signed.member_id, format_name(view, signed), format_name(view, current))
+        for signed, current in zip(lines, apply_current_names(session, lines), strict=True)
+        if format_name(view, signed) != format_name(view, current)
+        and find_name_to_confirm(session, view, signed.member_id)
+    ]
+
+
+def confirm_name(session: Session, act: Actor, *, round_id: str, shown: str, title: str = "") -> None:
     """Have the letter print the company's current name. Its answer and receipt do not change. Idempotent.
 
-    *shown* is the displayed `digest_name`. Raises `StaleDataError` if the name has changed since, and
-    `Conflict` if an officer has countersigned or the letter will not be issued.
+    The rules are those of signing. *shown* is the displayed `digest_name`. *title* is the job title of a
+    requested signer who has not yet declared their authority; without it, raises `ValidationError`.
+    Raises `StaleDataError` if the name has changed since, and `Conflict` if an officer has countersigned,
+    the letter will not be issued, or the two-person rule applies and no colleague has prepared this name.
     """
     binding = step_up_binding(round_id, shown)
     require_permission(act, Permission.signoff_place, member_id=act.member_id, about=binding)
     row = db.lock_row_shared(session, Round, round_id)
     signed, current = load_names(session, round_id, to_roll_line(lock_roll_entry(session, act, row)))
-    authority = require_live_seat(session, act, Permission.signoff_place, binding=False, frame=row.frame)
     view = build_round_view(session, row)
+    if shown == digest_name(view, current) == digest_name(view, signed):
+        return
+    _require_confirmable(view, current, shown)
+    declare_authority(session, act, round_id=round_id, title=title, required=False)
+    authority = require_live_seat(session, act, Permission.signoff_place, frame=row.frame)
+    prepared = preparation.find_name_preparer(session, act, round_id, shown)
+    if prepared is None and preparation.requires_two_people(session, act):
+        raise Conflict(NEEDS_COLLEAGUE_MESSAGE)
+    evidence = {**build_actor_evidence(act, authority), "prepared": prepared}
+    store_signed_name(session, act, round_id, current, evidence)
+
+
+def prepare_name(session: Session, act: Actor, *, round_id: str, shown: str) -> None:
+    """Record that a user has checked the corrected name, and ask the company's signers to confirm it.
+
+    This is the first step under the two-person rule, and binds nobody. Errors are as in `confirm_name`.
+    """
+    require_permission(act, Permission.answer_prepare, member_id=act.member_id)
+    if act.person_id is None or act.grant is not None:
+        raise Forbidden(msg("Sign in with a user account to prepare an answer."))
+    row = db.lock_row_shared(session, Round, round_id)
+    line = to_roll_line(lock_roll_entry(session, act, row, to_prepare=True))
+    view, current = build_round_view(session, row), load_names(session, round_id, line)[1]
+    _require_confirmable(view, current, shown)
+    if find_name_to_confirm(session, view, line.member_id):
+        preparation.store_preparation(session, act, round_id, {}, {"company_name": shown})
+        _email_name(session, act, view, current, [Role.signatory], prepared_by=act.person_name)
+
+
+def _require_confirmable(view: RoundView, current: RollLine, shown: str) -> None:
     if shown != digest_name(view, current):
         raise StaleDataError(NAME_CHANGED_MESSAGE)
-    if shown != digest_name(view, signed):
-        if not view.accepts_names:
-            raise Conflict(msg("The names in this letter can no longer be changed."))
-        store_signed_name(session, act, round_id, current, build_actor_evidence(act, authority))
+    if not view.accepts_names:
+        raise Conflict(msg("The names in this letter can no longer be changed."))
 
 
 def store_signed_name(
@@ -101,58 +144,59 @@ def store_signed_name(
     log.append(session, act, "signoffs:name:accepted", round_id, {"act": digest_of(columns)})
 
 
+def list_confirmations(session: Session, view: RoundView) -> dict[str, list[Mapping[str, Any]]]:
+    """Return, by member ID, the evidence of each name that was confirmed apart from an answer, oldest first.
+
+    Each also has the ``earlier_name`` that it replaced. The caller checks access.
+    """
+    query = sa.select(SignedName).where(SignedName.round_id == view.id).order_by(SignedName.number)
+    lines: dict[str, RollLine] = {}
+    confirmations: dict[str, list[Mapping[str, Any]]] = {}
+    for row in session.scalars(query).all():
+        earlier = lines.get(row.member_id) or get_roll_line(session, view.id, row.member_id)
+        lines[row.member_id] = replace(earlier, **row.spelling)
+        if "signoff" not in row.evidence:
+            # A copy from the previous supplement brings its own earlier name.
+            evidence = {"earlier_name": format_name(view, earlier), **row.evidence}
+            confirmations.setdefault(row.member_id, []).append(evidence)
+    return confirmations
+
+
 def request_name_confirmation(
-    session: Session, act: Actor, *, round_id: str, member_id: str, proposal: Mapping[str, Any] | None = None
+    session: Session,
+    act: Actor,
+    *,
+    round_id: str,
+    member_id: str,
+    proposal: Mapping[str, Any] | None = None,  # noqa: ARG001 - released programs may pass it
 ) -> None:
     """Email the company's signers if it has a name to confirm, once for each name.
 
-    *proposal* has the ``names`` that the contact proposed and the time (``at``). If the contact signed and
-    proposed exactly the new name, the proposal is stored as the confirmation instead.
+    Under the two-person rule, those who can prepare it are emailed too. *proposal* is ignored.
     """
     view = build_round_view(session, db.lock_row_shared(session, Round, round_id))
     db.lock_row_readonly(session, RollEntry, round_id, member_id)  # Wait for an answer that is being stored.
     if line := find_name_to_confirm(session, view, member_id):
-        if proposal and (evidence := _build_proposal_evidence(session, view, member_id, proposal)):
-            store_signed_name(session, act, round_id, line, evidence)
-            return
-        name = format_name(view, line)
-        emails.notify_members(
-            session,
-            act,
-            template="signoffs/name_corrected",
-            round_=view,
-            member_ids=[member_id],
-            roles=(Role.signatory,),
-            about=digest_of(name)[-16:],
-            context={"new_name": name},
-        )
+        permission = Permission.answer_prepare if has_two_person_rule(session) else Permission.signoff_place
+        _email_name(session, act, view, line, POLICY[permission].roles)
 
 
-def _build_proposal_evidence(
-    session: Session, view: RoundView, member_id: str, proposal: Mapping[str, Any]
-) -> dict[str, Any] | None:
-    """Return the evidence that the signer proposed the current name, or None if it must be confirmed."""
-    email = find_proposer(session, member_id, datetime.fromisoformat(proposal["at"]))
-    if not email or get_assurance(view.frame) is Assurance.strict:  # Joining needs only an emailed link.
-        return None
-    signed, current = load_names(session, view.id, get_roll_line(session, view.id, member_id))
-    proposed = replace(
-        signed,
-        names={code: proposal["names"].get(f"name_{code}", name) for code, name in signed.names.items()},
-        legal_name=proposal["names"].get("legal_name", signed.legal_name),
-    )
-    answer = tally.get_latest_answers_for(session, view.id, [member_id])[member_id]
-    if format_name(view, proposed) != format_name(view, current) or not _is_signer(
-        session, answer.act["evidence"], email
-    ):
-        return None
-    return {"proposal": {**proposal, "channel": "invitation_link", "by_signer_of": answer.digest}}
-
-
-def _is_signer(session: Session, evidence: Mapping[str, Any], email: str) -> bool:
-    if request := evidence.get("signature_request"):
-        return address_key(request["sent_to"]) == address_key(email)
-    person = identity.find_person(session, email)
-    return (
-        person is not None and Role.signatory in evidence["roles"] and person.id == evidence["person"]["id"]
+def _email_name(
+    session: Session,
+    act: Actor,
+    view: RoundView,
+    line: RollLine,
+    roles: Iterable[Role],
+    prepared_by: str = "",
+) -> None:
+    name = format_name(view, line)
+    emails.notify_members(
+        session,
+        act,
+        template="signoffs/name_corrected",
+        round_=view,
+        member_ids=[line.member_id],
+        roles=tuple(roles),
+        about=digest_of(name + prepared_by)[-16:],
+        context={"new_name": name, "prepared_by": prepared_by},
     )

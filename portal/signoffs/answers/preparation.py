@@ -104,37 +104,64 @@ def prepare_answer(
     )
     naming = parsed_consents.naming if parsed_consents else None
     printed = parse_printed_person(view.frame, line.member_id, naming, printed_person)
-    prepared = PreparedAnswer(
-        id=new_id(),
-        round_id=round_id,
-        member_id=line.member_id,
-        person_id=act.person_id,
-        content=serialize_answer(decision, parsed_consents, reason, objection)
-        | ({"printed": printed} if printed else {}),
-        shown=shown.as_json(),
-        at=act.at,
-    )
-    session.add(prepared)
-    session.flush()
-    log.append(session, act, "signoffs:answer:prepared", prepared.id, {"round": round_id})
+    content = serialize_answer(decision, parsed_consents, reason, objection)
+    content |= {"printed": printed} if printed else {}
+    prepared = store_preparation(session, act, round_id, content, shown.as_json())
     recipients = list_round_recipients(session, round_id, [line.member_id], Role.signatory)
     signatories = recipients.get(line.member_id, ())
     emails.notify_answer_prepared(session, act, round_=view, prepared_id=prepared.id, seats=signatories)
     return _to_prepared_view(session, prepared)
 
 
+def store_preparation(
+    session: Session, act: Actor, round_id: str, content: Mapping[str, Any], shown: Mapping[str, Any]
+) -> PreparedAnswer:
+    """Store and log what the actor prepared for their company. The caller checks access.
+
+    A prepared company name has no *content*, and *shown* holds only its digest, as ``company_name``.
+    """
+    prepared = PreparedAnswer(
+        id=new_id(),
+        round_id=round_id,
+        member_id=act.member_id,
+        person_id=act.person_id,
+        content=content,
+        shown=shown,
+        at=act.at,
+    )
+    session.add(prepared)
+    session.flush()
+    log.append(session, act, "signoffs:answer:prepared", prepared.id, {"round": round_id})
+    return prepared
+
+
+def find_name_preparer(session: Session, act: Actor, round_id: str, shown: str) -> dict[str, Any] | None:
+    """Return the evidence that someone other than the actor prepared the name with the digest *shown*."""
+    for row in _query_prepared(session, round_id, act.member_id or ""):
+        if row.shown.get("company_name") == shown:
+            prepared = _to_prepared_view(session, row)
+            if not is_same_person(act, prepared.person_id, prepared.person_name):
+                return _describe_preparer(prepared)
+    return None
+
+
+def _describe_preparer(prepared: PreparedAnswerView) -> dict[str, Any]:
+    person = {"id": prepared.person_id, "name": prepared.person_name}
+    return {"id": prepared.id, "person": person, "at": format_evidence_time(prepared.at)}
+
+
 def get_latest_prepared_answer(session: Session, round_id: str, member_id: str) -> PreparedAnswerView | None:
     """Return the member's most recently prepared answer, if any. The caller must check access."""
-    row = db.first_or_none(_query_latest(session, round_id, member_id))
+    row = next((row for row in _query_prepared(session, round_id, member_id) if row.content), None)
     return None if row is None else _to_prepared_view(session, row)
 
 
 @db.prepared_query
-def _query_latest(round_id: str, member_id: str) -> sa.Select[PreparedAnswer]:
+def _query_prepared(round_id: str, member_id: str) -> sa.Select[PreparedAnswer]:
     query = sa.select(PreparedAnswer).where(
         PreparedAnswer.round_id == round_id, PreparedAnswer.member_id == member_id
     )
-    return query.order_by(PreparedAnswer.at.desc(), PreparedAnswer.id.desc()).limit(1)
+    return query.order_by(PreparedAnswer.at.desc(), PreparedAnswer.id.desc())
 
 
 def _to_prepared_view(session: Session, row: PreparedAnswer) -> PreparedAnswerView:
@@ -174,8 +201,7 @@ def check_two_person_rule(
     )
     is_own = prepared is not None and is_same_person(act, prepared.person_id, prepared.person_name)
     if prepared is not None and matches and not is_own:
-        person = {"id": prepared.person_id, "name": prepared.person_name}
-        return {"id": prepared.id, "person": person, "at": format_evidence_time(prepared.at)}
+        return _describe_preparer(prepared)
     if Role.system in act.roles or not requires_two_people(session, act):
         return None
     if prepared is None or not prepared.matches_digests(shown):

@@ -317,6 +317,7 @@ class ConfirmNameForm(DisplayBoundForm):
 
     permission = Permission.signoff_place
     shown = HiddenField(name="company_name")  # As in `SignoffForm`, so that a link's code page passes it on.
+    title = StringField(_l("Your job title"), render_kw={"autocomplete": "organization-title"})
 
 
 class ReservationAnswerForm(Form):

@@ -153,6 +153,22 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
     return [(name, str(value)) for name, value in rows if value]
 
 
+def describe_name_confirmation(evidence: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
+    """Return (label, value) rows for a company's earlier name, and who confirmed its correction and how."""
+    earlier = (msg("Previous name"), str(evidence["earlier_name"]))
+    if "proposal" in evidence:  # Version 0.5 took a proposal in place of a confirmation.
+        note = msg("Proposed through an invitation link, and not confirmed by the signer")
+        return [earlier, (msg("Corrected name"), note.render(language))]
+    confirmed = f"{evidence['person']['name']} {_format_time(evidence['signed_at'], language)}"
+    act = {"evidence": evidence, "prepared": evidence.get("prepared")}
+    details = describe_receipt_authority({"act": act}, language)
+    return [
+        earlier,
+        (msg("Corrected name confirmed by"), confirmed),
+        *((msg("%(label)s (name confirmation)", label=label), value) for label, value in details),
+    ]
+
+
 def _describe_sign_on(evidence: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
     request = evidence["signature_request"]
     declared = msg("%(title)s (declared by the signer, not verified)", title=evidence["authority"])

@@ -23,6 +23,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.identity import rate_limits
 from portal.identity import service as identity
+from portal.members.invitations.joining import join_by_code
 from portal.notifications import mailer, outbox
 from portal.signoffs.requests import case, links
 from portal.signoffs.requests.models import SignatureRequest
@@ -98,6 +99,7 @@ def consume_code(session: Session, act: Actor, row: _CodeHolder, code: str, *, c
         return False
     row.code_hash, row.wrong_codes = None, 0
     rate_limits.refund_attempt(session, act, limits=limits)
+    join_by_code(session, act, row.email)
     return True
 
 

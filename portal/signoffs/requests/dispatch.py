@@ -27,6 +27,7 @@ from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
 from portal.members.contacts import clear_initial_contact
 from portal.members.invitations import signers
+from portal.members.invitations.joining import record_letter_sent
 from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.member_merge import list_company_ids, map_merged_ids
@@ -433,6 +434,7 @@ def _new_request(act: Actor, stage: Stage, **columns: object) -> SignatureReques
 def _store(session: Session, act: Actor, rows: Sequence[SignatureRequest]) -> None:
     session.add_all(rows)
     session.flush()
+    record_letter_sent(session, act, [row.member_id for row in rows])
     for row in rows:
         payload = {"round": row.round_id, "member": row.member_id, "for_works": row.for_works}
         payload |= {"letter": row.letter_id, **({"is_copy": True} if row.is_copy else {})}

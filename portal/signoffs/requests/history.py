@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
+from portal.members.invitations.joining import list_corrected_contacts
 from portal.signoffs.models import Round
 from portal.signoffs.requests.models import LETTERS, SignatureLink, SignatureRequest
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS
@@ -61,6 +62,30 @@ def find_newer_contacts(session: Session, entries: Iterable[members.MemberView])
         .group_by(SignatureRequest.member_id)
     )
     return changed_at.keys() - {key for key, sent_at in session.execute(query) if sent_at > changed_at[key]}
+
+
+def map_corrected_signers(session: Session) -> dict[tuple[str, str, str], members.MemberView]:
+    """Return the members whose contact corrected their own details after being asked to sign.
+
+    A key is the member id, the `address_key` and the name under which the person had been asked.
+    """
+    corrected = {member.id: (member, at) for member, at in list_corrected_contacts(session)}
+    if not corrected:
+        return {}
+    row = SignatureRequest
+    person = (row.member_id, row.email_key, row.name)
+    query = (
+        sa.select(*person, sa.func.min(sa.func.coalesce(SignatureLink.sent_at, row.sent_at)))
+        .outerjoin(SignatureLink, SignatureLink.request_id == row.id)
+        .where(row.member_id.in_(corrected))
+        .group_by(*person)
+    )
+    signers = {}
+    for member_id, email_key, name, first_sent in session.execute(query):
+        member, corrected_at = corrected[member_id]
+        if email_key == address_key(member.contact_email) and first_sent <= corrected_at:
+            signers[member_id, email_key, name] = member
+    return signers
 
 
 def _find_appointments(rows: Sequence[Any]) -> dict[str, Any]:
@@ -121,6 +146,8 @@ def recall_details(session: Session, campaign_id: str, requests: Sequence[Signat
     """
     rows = _list_requests(session, [request.member_id for request in requests])
     suggested = {(row.member_id, row.name): row.suggested_title for row in rows}
+    for member, _at in list_corrected_contacts(session) if rows else ():
+        suggested[member.id, member.contact_name] = member.contact_title  # Joining reveals no answer.
     for request in requests:
         entered = request.title if request.sent_by_staff else None
         request.suggested_title = suggested.get((request.member_id, request.name), entered)

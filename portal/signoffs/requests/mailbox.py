@@ -21,6 +21,7 @@ from portal.identity.login import emailed_codes
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
 from portal.members.contact_lookup import query_contacts
+from portal.members.invitations.joining import join_by_code
 from portal.members.member_merge import get_company_id
 from portal.signoffs.requests import codes, links
 from portal.signoffs.requests.grants import GrantedRole, find_granted_role
@@ -76,6 +77,7 @@ def open_session(session: Session, act: Actor, *, email: str) -> identity.Sessio
     person = identity.find_person(session, email) or identity.create_person(
         session, act, email=recipient.email, name=recipient.name, language=act.language
     )
+    join_by_code(session, act, email)
     factor = Factor(FactorKind.email_code, act.at, {"request": SIGN_IN_PAGE})
     return identity.open_session(session, act, person_id=person.id, factors=[factor])
 

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from flask import redirect, render_template, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.core.actor import require_permission
 from portal.core.errors import NotFound, PortalError
-from portal.core.i18n.messages import msg
-from portal.core.permissions import Permission
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission, Role
 from portal.members import service as members
 from portal.signoffs import service
-from portal.signoffs.answers import company_names
+from portal.signoffs.answers import company_names, preparation
 from portal.signoffs.forms.answers import ConfirmNameForm
+from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.views.base import bp, refresh_shown_field
@@ -31,27 +33,52 @@ def _list_issuer_names(view: service.RoundView) -> list[Mapping[str, str]]:
     return [names[member_id] for member_id in issuer_ids]
 
 
-@route(bp, "/rounds/<round_id>/name", Permission.signoff_place, methods=("GET", "POST"))
+@route(bp, "/rounds/<round_id>/name", Permission.answer_prepare, methods=("GET", "POST"))
 def confirm_name(round_id: str) -> ResponseReturnValue:
-    """Confirm the company's corrected name."""
-    form = ConfirmNameForm().bind_to(round_id)
+    """Confirm the company's corrected name or, under the two-person rule, prepare it for the signer."""
+    act, form = current_actor(), ConfirmNameForm().bind_to(round_id)
+    needs_two_people = db.read(preparation.requires_two_people, act)
+    may_prepare = needs_two_people and act.grant is None
+    if not may_prepare:
+        require_permission(act, Permission.signoff_place, member_id=act.member_id, to_look=True)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-            shown = form.shown.data or ""
-            db.run(company_names.confirm_name, form.verify_step_up(), round_id=round_id, shown=shown)
-            return flash_and_redirect(msg("Company name confirmed."), "signoffs.sign", round_id=round_id)
-    ballot = db.read(service.get_ballot, current_actor(), round_id=round_id)
+            message = _submit(form, round_id, to_prepare=may_prepare and request.form.get("do") == "prepare")
+            return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
+    ballot = db.read(service.get_ballot, act, round_id=round_id)
     lines = db.fetch(company_names.load_names, round_id, ballot.line)
     signed, current = (company_names.format_name(ballot.round, line) for line in lines)
     if signed == current:
         return redirect(url_for("signoffs.sign", round_id=round_id), 303)
-    refresh_shown_field(
-        form, company_names.digest_name(ballot.round, lines[1]), company_names.NAME_CHANGED_MESSAGE
-    )
+    digest = company_names.digest_name(ballot.round, lines[1])
+    refresh_shown_field(form, digest, company_names.NAME_CHANGED_MESSAGE)
+    prepared = db.read(preparation.find_name_preparer, act, round_id, digest)
+    may_sign = act.may(Permission.signoff_place)
+    confirms = may_sign and (prepared is not None or not needs_two_people)
+    signers = db.fetch(list_round_recipients, round_id, [ballot.line.member_id], Role.signatory)
+    has_other_signer = not may_sign or len(signers.get(ballot.line.member_id, ())) > 1
     page = render_template(
-        "signoffs/confirm_name.html", round=ballot.round, signed=signed, current=current, form=form
+        "signoffs/confirm_name.html",
+        round=ballot.round,
+        signed=signed,
+        current=current,
+        form=form,
+        preparer=prepared["person"]["name"] if prepared else "",
+        confirms=confirms,
+        prepares=may_prepare and has_other_signer and not confirms,
+        awaits_colleague=may_sign and not confirms and not form.problems,
+        asks_title=act.grant is not None and (request.method == "POST" or not act.authority),
     )
     return page, form.status_code
+
+
+def _submit(form: ConfirmNameForm, round_id: str, *, to_prepare: bool) -> LazyMessage:
+    shown, title = form.shown.data or "", form.title.data or ""
+    if to_prepare:
+        db.run(company_names.prepare_name, current_actor(), round_id=round_id, shown=shown)
+        return msg("Your company’s signer has been asked to confirm the name.")
+    db.run(company_names.confirm_name, form.verify_step_up(), round_id=round_id, shown=shown, title=title)
+    return msg("Company name confirmed.")
 
 
 @bp.app_template_global("roll_member_ids")
