@@ -31,6 +31,7 @@ from portal.correspondence import letter_email
 from portal.correspondence.escalation.mandates import list_mandating_members
 from portal.correspondence.visibility import is_delivered
 from portal.dashboard import visibility
+from portal.dashboard.people.listing import get_appointed_signers
 from portal.drafting.readiness.context import CheckResult
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.identity import service as identity
@@ -52,7 +53,6 @@ from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
 from portal.signoffs.requests import codes, failed_emails, scope
 from portal.signoffs.requests.grants import GrantedRole
-from portal.signoffs.requests.history import get_current_signers
 from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.requests.removed_users import revoke_user_requests
 from portal.signoffs.rounds.preflight import PlannedLetter, configure_preflight
@@ -86,7 +86,7 @@ def create_hooks(installation: Installation) -> Hooks:
         describe_seal=partial(describe_seal, installation),
         check_draft=partial(check_draft, installation),
         has_stored_mail_server=stored_settings.has_stored_mail_server,
-        get_current_signers=get_current_signers,
+        get_current_signers=get_appointed_signers,
     )
 
 

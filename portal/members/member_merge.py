@@ -26,9 +26,10 @@ from portal.members import affiliates
 from portal.members.authority_rules import BINDING_ROLES
 from portal.members.dto import MemberView
 from portal.members.invitations.revocation import revoke_locked_invitation
-from portal.members.merge_plan import MergePlan
+from portal.members.merge_plan import MergePlan, combine_merge_plans
 from portal.members.merged_entries import list_with_merged
 from portal.members.models import Invitation, InvitationState, Member, Merged, Seat
+from portal.members.people import merging
 from portal.members.registry import service as registry
 from portal.members.seats.authority_store import get_person_names
 from portal.members.seats.service import end_locked_seat, make_seat
@@ -118,11 +119,15 @@ def plan_registry_merge(session: Session, *, twin_id: str, kept_id: str) -> Merg
     duplicate, survivor = session.get(Member, twin_id), session.get(Member, kept_id)
     if duplicate is None or survivor is None or duplicate.is_supporter or survivor.is_supporter:
         raise NotFound
-    return MergePlan(
+    field_moves = _describe_field_moves(
+        duplicate, survivor, merging.find_removed_addresses(session, survivor)
+    )
+    plan = MergePlan(
         tuple(_find_blockers(session, duplicate, survivor)),
-        (*_describe_field_moves(duplicate, survivor), *_describe_people_moves(session, duplicate, survivor)),
+        (*field_moves, *_describe_people_moves(session, duplicate, survivor)),
         tuple(_describe_ended_seats(session, duplicate)),
     )
+    return combine_merge_plans((plan, merging.plan_colleague_merge(session, duplicate, survivor)))
 
 
 def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
@@ -152,8 +157,10 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
     return blockers
 
 
-def _list_contact_moves(duplicate: Member, survivor: Member) -> dict[str, LazyMessage]:
+def _list_contact_moves(duplicate: Member, survivor: Member, removed: set[str]) -> dict[str, LazyMessage]:
     """Return the labels of the contact's columns that move. The details of two people are never mixed."""
+    if address_key(duplicate.contact_email) in removed:
+        return {}
     labels = {
         "contact_name": msg("Contact name"),
         "contact_title": msg("Contact job title"),
@@ -164,7 +171,7 @@ def _list_contact_moves(duplicate: Member, survivor: Member) -> dict[str, LazyMe
     return labels if adds_name or (duplicate.contact_email and not survivor.contact_email) else {}
 
 
-def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessage]:
+def _describe_field_moves(duplicate: Member, survivor: Member, removed: set[str]) -> list[LazyMessage]:
     labels = {
         "slug": msg("Member code"),
         "corporate_number": msg("Japanese corporate number"),
@@ -175,7 +182,7 @@ def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessa
     moved = {name: label for name, label in labels.items() if not getattr(survivor, name)}
     messages = [
         msg("%(what)s: %(value)s", what=label, value=getattr(duplicate, name))
-        for name, label in (moved | _list_contact_moves(duplicate, survivor)).items()
+        for name, label in (moved | _list_contact_moves(duplicate, survivor, removed)).items()
         if getattr(duplicate, name)
     ]
     if duplicate.logo and not survivor.logo:
@@ -223,12 +230,13 @@ def _find_obsolete_invitations(session: Session, duplicate_id: str, survivor_id:
         seat.person_id for entry in (duplicate_id, survivor_id) for seat in _list_active_seats(session, entry)
     }
     obsolete = set()
+    removed = merging.find_removed_addresses(session, session.get_one(Member, survivor_id))
     for invitation in _list_pending_invitations(session, duplicate_id):
         person = identity.find_person(session, invitation.email)
         if (
             invitation.instead_of
             or invitation.for_contact
-            or invitation.email_key in invited
+            or invitation.email_key in invited | removed
             or (person is not None and person.id in seated)
         ):
             obsolete.add(invitation.id)
@@ -275,7 +283,9 @@ def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
     found nothing that blocks the merge.
     """
     duplicate, survivor = db.lock_row(session, Member, twin_id), db.lock_row(session, Member, kept_id)
-    _move_identifiers(session, duplicate, survivor)
+    removed = merging.find_removed_addresses(session, survivor)
+    _move_identifiers(session, duplicate, survivor, removed)
+    merging.move_colleagues(session, act, duplicate, survivor, removed)
     registry.enqueue_rename_job(session, act, survivor.id)  # It may have gained a name.
     for row in _list_active_seats(session, twin_id):
         _move_seat(session, act, row, kept_id)
@@ -287,7 +297,7 @@ def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
     log.append(session, act, "members:member:merged", kept_id, {"twin": twin_id})
 
 
-def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> None:
+def _move_identifiers(session: Session, duplicate: Member, survivor: Member, removed: set[str]) -> None:
     moved = {name: getattr(duplicate, name) for name in _UNIQUE_COLUMNS if not getattr(survivor, name)}
     for name in moved:
         setattr(duplicate, name, None)
@@ -298,7 +308,7 @@ def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> 
     survivor.reading = survivor.reading or duplicate.reading
     survivor.legal_name = survivor.legal_name or duplicate.legal_name
     survivor.logo, duplicate.logo = survivor.logo or duplicate.logo, None
-    for name in _list_contact_moves(duplicate, survivor):
+    for name in _list_contact_moves(duplicate, survivor, removed):
         setattr(survivor, name, getattr(duplicate, name))
     if address_key(survivor.contact_email) == address_key(duplicate.contact_email):
         survivor.joined_at = survivor.joined_at or duplicate.joined_at

@@ -36,6 +36,8 @@ _SECTIONS_BY_ADDRESS: Final = {
         "contact_email",
         ("names", "contact_name", "contact_title", "contact_email", "contact_language"),
     ),
+    "member_colleagues": ("member_colleague", "email", ("member_id", "name", "title", "email", "language")),
+    "ended_access": ("ended_access", "email_key", ("member_id", "at")),
     "planned_signatures": ("planned_signer", "email", ("company", *SIGNER_FIELDS)),
     "signature_requests": (
         "signature_request",

@@ -24,10 +24,15 @@ def list_planned_people(session: Session) -> list[RequestedPerson]:
     ]
 
 
+def get_contact_entry_id(member_id: str, email: str) -> str:
+    """Return the id of an entry of `list_member_contacts`."""
+    return digest_of(["contact", member_id, email])[-32:]
+
+
 def list_member_contacts(session: Session) -> list[RequestedPerson]:
-    """Return an entry for each member's contact with an address. The caller must check permissions."""
+    """Return an entry for each member's contact and colleagues. The caller must check permissions."""
     return [
-        RequestedPerson(digest_of(["contact", member_id, email])[-32:], name, email, None)
+        RequestedPerson(get_contact_entry_id(member_id, email), name, email, None)
         for member_id, name, email in list_contact_people(session)
     ]
 

@@ -1,5 +1,6 @@
 """API operations on the member registry, registry imports, seats and invitations."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, datetime
 from typing import Annotated, Literal
@@ -24,9 +25,11 @@ from portal.api.rest.schemas import (
 from portal.api.rest.scopes import Scope
 from portal.api.v1.table_imports import TableOptions, TableReport, serialize_report
 from portal.core.actor import Actor
-from portal.core.errors import NotFound, ValidationError
+from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.members import service as members
+from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
+from portal.members.people.service import replace_colleagues
 
 api = OperationGroup("members", msg("Members and users"))
 READ, WRITE = Scope.members_read, Scope.members_write
@@ -37,6 +40,15 @@ class Names(RequestModel):
 
     en: ShortText = ""
     ja: ShortText = ""
+
+
+class ColleagueEntry(RequestModel):
+    """Someone who is copied on the member's letters, and cannot sign."""
+
+    email: Annotated[str, Field(max_length=320, examples=["assistant@member.example"])]
+    name: ShortText = ""
+    title: ShortText = ""
+    language: Literal["", "en", "ja"] = ""
 
 
 class MemberEntry(RequestModel):
@@ -66,6 +78,13 @@ class MemberEntry(RequestModel):
     contact_title: Annotated[
         ShortText | None, Field(description="The contact's job title. Unchanged if omitted.")
     ] = None
+    colleagues: Annotated[
+        list[ColleagueEntry] | None,
+        Field(
+            max_length=MAX_COLLEAGUES,
+            description="Everyone who is copied. Anyone left out loses access. Unchanged if omitted.",
+        ),
+    ] = None
 
     def row(self, default_country: str = "JP") -> members.MemberRow:
         """Convert the entry to a registry row."""
@@ -77,8 +96,19 @@ class MemberEntry(RequestModel):
             "country": self.country,
         }
         return members.member_row(
-            self.model_dump(exclude={"weight"}) | cells, weight=self.weight, default_country=default_country
+            self.model_dump(exclude={"weight", "colleagues"}) | cells,
+            weight=self.weight,
+            default_country=default_country,
         )
+
+
+class Colleague(ResponseModel):
+    """Someone who is copied on the member's letters, and cannot sign."""
+
+    email: str
+    name: str
+    title: str
+    language: str
 
 
 class Member(ResponseModel):
@@ -98,6 +128,7 @@ class Member(ResponseModel):
     contact_name: str = ""
     contact_title: str = ""
     left_at: datetime | None
+    colleagues: list[Colleague] = Field(default_factory=list)
 
 
 class RegistryFile(RequestModel):
@@ -202,8 +233,25 @@ class Invitation(ResponseModel):
     undelivered: bool
 
 
-def _serialize_member(view: members.MemberView) -> Member:
-    return Member.of(view, code=view.slug)
+def _serialize_members(session: Session, views: Sequence[members.MemberView]) -> list[Member]:
+    colleagues = list_colleagues(session, [views[0].id] if len(views) == 1 else None)
+    return [Member.of(view, code=view.slug, colleagues=colleagues.get(view.id, [])) for view in views]
+
+
+def _serialize_member(session: Session, view: members.MemberView) -> Member:
+    return _serialize_members(session, [view])[0]
+
+
+def _store_colleagues(session: Session, act: Actor, member_id: str, body: MemberEntry) -> None:
+    if body.colleagues is None:
+        return
+    people = [CompanyPerson(**entry.model_dump()) for entry in body.colleagues]
+    try:
+        replace_colleagues(
+            session, act, member_id=member_id, people=people, contact_email=body.contact_email.strip()
+        )
+    except ValidationError as error:
+        raise ValidationError([FieldError("colleagues", one.sentence) for one in error.problems]) from error
 
 
 def _plan_import(session: Session, act: Actor, body: RegistryFile) -> members.ImportPlan:
@@ -225,36 +273,43 @@ def _serialize_invitation(view: members.InvitationView) -> Invitation:
 @api.route("GET /members", READ, msg("List members"))
 def list_members(session: Session, act: Actor, paging: Paging) -> Page[Member]:
     """List the members, excluding those that have left."""
-    return paging.page(map(_serialize_member, members.list_members(session, act)))
+    return paging.page(_serialize_members(session, members.list_members(session, act)))
 
 
 @api.route("POST /members", WRITE, msg("Create a member"), creates="/members/{id}")
 def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     """Create a member. Returns 409 if another member has the same code, corporate number or LEI."""
     row = body.row(members.get_default_country(session))
-    return _serialize_member(members.create_member(session, act, row=row))
+    view = members.create_member(session, act, row=row)
+    _store_colleagues(session, act, view.id, body)
+    return _serialize_member(session, view)
 
 
 @api.route("GET /members/{member_id}", READ, msg("Get a member"))
 def get_member(session: Session, act: Actor, member_id: Id) -> Member:
     """Return a member, even if it has left."""
-    return _serialize_member(members.get_member(session, act, member_id=member_id))
+    return _serialize_member(session, members.get_member(session, act, member_id=member_id))
 
 
 @api.route("PUT /members/{member_id}", WRITE, msg("Update a member"))
 def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
-    """Replace the member's entire entry. Documents that are already signed keep the old names."""
+    """Replace the member's entire entry. Documents that are already signed keep the old names.
+
+    A new `contact_email` ends the old address's access and receives its letters, unless the old address is
+    among the `colleagues`. A blank or omitted one ends nothing.
+    """
     view = members.get_member(session, act, member_id=member_id)
-    if_match.require(_serialize_member(view))
-    return _serialize_member(
-        members.edit_member(
-            session,
-            act,
-            member_id=member_id,
-            row=replace(body.row(members.get_default_country(session)), legal_name=view.legal_name),
-            shown=view.digest,
-        )
-    )
+    if_match.require(_serialize_member(session, view))
+    row = replace(body.row(members.get_default_country(session)), legal_name=view.legal_name)
+    is_successor = row.contact_email != view.contact_email and row.contact_name not in {
+        None,
+        view.contact_name,
+    }
+    if is_successor and row.contact_title is None:
+        row = replace(row, contact_title="")
+    _store_colleagues(session, act, member_id, body)
+    edited = members.edit_member(session, act, member_id=member_id, row=row, shown=view.digest)
+    return _serialize_member(session, edited)
 
 
 @api.route(
@@ -287,7 +342,7 @@ def import_registry(session: Session, act: Actor, body: RegistryImport) -> Impor
     plan = _plan_import(session, act, body)
     imported = members.apply_import(session, act, plan=plan, shown=body.digest)
     return Imported(
-        members=[_serialize_member(member) for member in imported],
+        members=_serialize_members(session, imported),
         report=serialize_report(plan.report, act.language),
     )
 

@@ -2,9 +2,11 @@
 
 from portal.dashboard.views import (
     board,
+    company,
     countersign,
     home,
     member_merge,
+    people,
     search,
     status,
     status_actions,
@@ -12,4 +14,16 @@ from portal.dashboard.views import (
 )
 from portal.dashboard.views.base import bp
 
-__all__ = ["board", "bp", "countersign", "home", "member_merge", "search", "status", "status_actions", "tabs"]
+__all__ = [
+    "board",
+    "bp",
+    "company",
+    "countersign",
+    "home",
+    "member_merge",
+    "people",
+    "search",
+    "status",
+    "status_actions",
+    "tabs",
+]

@@ -88,7 +88,7 @@ def suggest() -> ResponseReturnValue:
 
 @bp.app_template_global()
 def list_member_signers(member_ids: Collection[str]) -> tuple[RequestedPerson, ...]:
-    """Expose `list_signers` to the member page's template, whose view is in a lower layer."""
+    """Expose `list_signers` to templates. Unused; kept for compatibility."""
     return db.read(list_signers, current_actor(), member_ids=member_ids)
 
 

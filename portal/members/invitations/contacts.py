@@ -17,7 +17,7 @@ from portal.members.dto import InvitationView, MemberView
 from portal.members.invitations.overview import JoinState, JoinStatus, get_join_statuses
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.invitations.service import create_invitation, resend_invitation
-from portal.members.models import Member
+from portal.members.models import Invitation, InvitationState, Member
 from portal.members.registry.service import list_members
 
 
@@ -69,6 +69,22 @@ def invite_contacts(
     require_permission(act, Permission.invitation_send, about=binding, to_look=not roles)
     statuses = get_join_statuses(session, act)
     return tuple(_invite(session, act, member, statuses[member.id], roles) for member in members)
+
+
+def has_contact_invitation(session: Session, member_id: str) -> bool:
+    """Return True if the member's contact has yet to answer an invitation. No access check."""
+    query = sa.select(Invitation.id).filter_by(
+        member_id=member_id, for_contact=True, state=InvitationState.pending
+    )
+    return session.scalar(query.limit(1)) is not None
+
+
+def invite_corrected_contact(session: Session, act: Actor, *, member_id: str, about: str) -> None:
+    """Invite a contact whose address has just changed. At Strict, this needs a step-up bound to *about*."""
+    for member in list_contacts_to_invite(session, act, member_ids=[member_id]):
+        roles = [] if can_join_without_account(session) else [Role.signatory]
+        require_permission(act, Permission.invitation_send, about=about, to_look=not roles)
+        _invite(session, act, member, get_join_statuses(session, act)[member_id], roles)
 
 
 def _invite(

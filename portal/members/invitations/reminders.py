@@ -28,6 +28,9 @@ from portal.members.invitations.service import (
     resend_invitation,
 )
 from portal.members.models import Invitation, InvitationState, Member
+from portal.members.people import service as people
+from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.registry.service import load_member
 from portal.notifications import outbox
 
 ADDRESS_CORRECTION_BINDING: Final = "address"
@@ -121,14 +124,14 @@ def correct_invitation_email(
 
     The association's vouching carries over only if staff make the correction. Otherwise a manager could
     redirect a vouched authority to their own mailbox. Requires a step-up for this invitation and address,
-    if it offers a role.
+    if it offers a role. A correction by staff also ends the old address's access to the company.
     """
     binding = step_up_binding_with_input(step_up_binding(ADDRESS_CORRECTION_BINDING, invitation_id), [email])
     row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, binding)
     if address_key(email) == row.email_key:
         raise ValidationError([FieldError("email", msg("Enter a different email address."))])
     revoke_locked_invitation(session, act, row)
-    return create_invitation(
+    view = create_invitation(
         session,
         act,
         email=email,
@@ -142,6 +145,25 @@ def correct_invitation_email(
         follows=row,
         instead_of=row.instead_of,
     )
+    if act.is_staff and row.member_id and not row.for_contact:  # A contact has been changed already.
+        _correct_listed_address(session, act, row.member_id, row.email, view)
+    return view
+
+
+def _correct_listed_address(
+    session: Session, act: Actor, member_id: str, email: str, new: InvitationView
+) -> None:
+    """End the wrong address's access, and put the new one in its place if it was listed."""
+    contact = people.get_contact(load_member(session, member_id))
+    colleagues = list_colleagues(session, [member_id]).get(member_id, [])
+    listed = {address_key(person.email): person for person in (contact, *colleagues) if person}
+    old = listed.get(address_key(email))
+    if old is None or address_key(new.email) in listed:
+        people.remove_person(session, act, member_id=member_id, email=email)
+        return
+    name = new.name or old.name
+    person = CompanyPerson(new.email, name, old.title if name == old.name else "", old.language)
+    people.correct_person(session, act, member_id=member_id, email=email, person=person)
 
 
 def get_invitation(session: Session, act: Actor, *, invitation_id: str) -> tuple[InvitationView, ...]:

@@ -173,11 +173,12 @@ def _change_contact(
     session: Session, act: Actor, member_id: str, email: str, name: str, *, is_colleague: bool
 ) -> None:
     member = load_member(session, member_id)
+    is_successor = is_colleague or member.contact_name not in {"", name.strip()}
     row = replace(
         MemberRow.from_view(member),
         contact_email=email.strip(),
         contact_name=name.strip(),
-        contact_title="" if is_colleague else member.contact_title,
+        contact_title="" if is_successor else member.contact_title,
         contact_language="" if is_colleague else member.contact_language,
     )
     edit_member(session, act, member_id=member_id, row=row, shown=member.digest, require_reading=False)

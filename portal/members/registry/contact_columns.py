@@ -35,7 +35,8 @@ def find_contacts(data: bytes | str, source: Table, choices: ImportChoices) -> C
     """Read the sheet *source* of *data* as a list of people, if it has any address. Raises `ReadError`."""
     columns, schema = source.grid.columns, _SCHEMA
     positions = [position for position, column in enumerate(columns) if any(map(has_address, column))]
-    if not positions:
+    # An export names its columns exactly, and a colleague must not be taken for the contact.
+    if not positions or any("copied_1_email" in column for column in columns):
         return None
     # With the order given, a row that lacks a name or an address keeps its job title in place.
     if positions == [3] and any(map(str.isalpha, "".join(columns[0]))):

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import csv
 import io
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict
 from typing import Final, Protocol
 
 from portal.lib.spreadsheets.formulas import escape_formula
+from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry.validation import MEMBER_FIELDS
 
 _OPTIONAL_FIELDS: Final = ("legal_name", "contact_name", "contact_title", "contact_language")
@@ -62,17 +64,24 @@ def get_member_cells(one: ExportableMember) -> dict[str, str]:
     }
 
 
-def write_members_csv(members: Iterable[ExportableMember]) -> bytes:
+def write_members_csv(
+    members: Iterable[ExportableMember], *, colleagues: Sequence[Sequence[CompanyPerson]] = ()
+) -> bytes:
     """Write members as a CSV file that `read_members_csv` accepts, in UTF-8 with a BOM for spreadsheets.
 
     Cells that look like formulas are escaped with an apostrophe. Optional columns are omitted if empty.
+    *colleagues* has a list for each member, which goes in the columns ``copied_1_email`` and so on.
     """
     rows = [get_member_cells(member) for member in members]
     columns = [
         key for key in MEMBER_FIELDS if key not in _OPTIONAL_FIELDS or any(cells[key] for cells in rows)
     ]
+    for cells, people in zip(rows, colleagues, strict=False):
+        for number, person in enumerate(people, 1):
+            cells.update({f"copied_{number}_{key}": text for key, text in asdict(person).items()})
+    columns += dict.fromkeys(key for cells in rows for key in cells if key not in MEMBER_FIELDS)
     text = io.StringIO(newline="")
     writer = csv.writer(text)
     writer.writerow(columns)
-    writer.writerows([escape_formula(cells[key]) for key in columns] for cells in rows)
+    writer.writerows([escape_formula(cells.get(key, "")) for key in columns] for cells in rows)
     return text.getvalue().encode("utf-8-sig")

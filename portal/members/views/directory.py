@@ -1,4 +1,4 @@
-"""The list of members and its export, a member's page, and the association's page."""
+"""The list of members and its export, and the association's page."""
 
 from __future__ import annotations
 
@@ -6,11 +6,12 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from flask import redirect, render_template, request, url_for
+from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import Actor
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.members import filters
@@ -18,6 +19,7 @@ from portal.members import service as members
 from portal.members.invitations.overview import get_join_statuses
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.names import get_order_rule_for_language
+from portal.members.people.colleagues import list_colleagues
 from portal.members.registry import ordering
 from portal.members.registry.service import uses_member_weights
 from portal.members.views.base import bp
@@ -63,9 +65,10 @@ def index() -> ResponseReturnValue:
         state_labels=filters.JOIN_STATE_LABELS,
         has_uninvited=any(status.needs_invitation for status in statuses.values()),
         signers=signers,
+        copied={key: len(people) for key, people in db.fetch(list_colleagues, ids).items()},
         signatories=signatories,
         is_strict=is_strict,
-        can=_get_allowed_actions(),
+        can=get_allowed_actions(),
     )
 
 
@@ -73,6 +76,10 @@ def _hide_unused(table: TableListing, is_used: Mapping[str, bool]) -> TableListi
     """Remove the unused columns and their filters, except those by which the URL sorts or filters."""
     hidden = {name for name, used in is_used.items() if not used} - {table.wanted.sort, *table.wanted.chosen}
     columns = tuple(column for column in table.spec.columns if column.name not in hidden)
+    if "signatory" in hidden:  # Every contact is the signer.
+        columns = tuple(
+            replace(one, label=msg("Signer")) if one.name == "contact" else one for one in columns
+        )
     choices = tuple(choice for choice in table.spec.choices if choice.name not in hidden)
     return replace(table, spec=replace(table.spec, columns=columns, choices=choices))
 
@@ -128,32 +135,14 @@ def export() -> ResponseReturnValue:
     """Export the selected members, or all matching ones, as a CSV file that can be imported again."""
     matches = _query_members(current_actor(), _get_table(current_actor()))
     ids = set(request.args.getlist("member"))
-    data = members.write_members_csv(member for member in matches if not ids or member.id in ids)
+    chosen = [member for member in matches if not ids or member.id in ids]
+    colleagues = db.fetch(list_colleagues)
+    data = members.write_members_csv(chosen, colleagues=[colleagues.get(member.id, ()) for member in chosen])
     return make_download_response(data, "members.csv", "text/csv")
 
 
-@route(bp, "/members/<member_id>", Permission.seat_read)
-def show(member_id: str) -> ResponseReturnValue:
-    """Show a member's entry, seats and invitations."""
-    act = current_actor()
-    current_id = db.read(members.resolve_merged_member, act, member_id=member_id)
-    if current_id != member_id and act.is_staff:
-        return redirect(url_for("members.show", member_id=current_id), 302)
-    return render_template(
-        "members/show.html",
-        member=db.read(members.get_member, act, member_id=member_id),
-        current_signer=_get_signers([member_id]).get(member_id),
-        affiliates=db.read(members.list_affiliates, act, member_id=member_id),
-        earlier=db.read(members.list_merged_entries, act, member_id=member_id) if act.is_staff else (),
-        seats=db.read(members.list_seats, act, member_id=member_id),
-        invitations=db.read(members.list_invitations, act, member_id=member_id),
-        role_labels=members.ROLE_LABELS,
-        act=act,
-        can=_get_allowed_actions(),
-    )
-
-
-def _get_allowed_actions() -> dict[str, bool]:
+def get_allowed_actions() -> dict[str, bool]:
+    """Return what the user may do on the pages about members."""
     act = current_actor()
     return {
         "edit": act.may(Permission.member_edit),
@@ -183,5 +172,5 @@ def association() -> ResponseReturnValue:
 
 def _get_association_actions() -> dict[str, bool]:
     """Return the allowed actions on the association, whose seats and invitations need an administrator."""
-    allowed = _get_allowed_actions()
+    allowed = get_allowed_actions()
     return allowed | {name: allowed[name] and allowed["association"] for name in ("invite", "seats")}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from flask import render_template, request
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -101,9 +101,11 @@ def reminders(invitation_id: str) -> ResponseReturnValue:
 
 @route(bp, "/invitations/<invitation_id>/address", Permission.invitation_send, methods=["GET", "POST"])
 def address(invitation_id: str) -> ResponseReturnValue:
-    """Reissue an invitation to another email address."""
+    """Reissue an invitation to another email address. A contact is corrected on the company's page."""
     act = current_actor()
     invitation = db.read(members.get_invitation, act, invitation_id=invitation_id)[0]
+    if request.method == "GET" and invitation.for_contact and act.may(Permission.member_edit):
+        return redirect(url_for("desk.correct_person", member_id=invitation.member_id), 303)
     form = InvitationEmailForm(email=invitation.email, name=invitation.name).bind_to(
         members.ADDRESS_CORRECTION_BINDING, invitation_id
     )

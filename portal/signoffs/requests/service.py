@@ -34,6 +34,7 @@ from portal.signoffs.requests.former_signers import require_not_replaced
 from portal.signoffs.requests.grants import declare_authority, lock_granted_request
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.models import (
+    HAS_ENDED,
     IS_CURRENT,
     SignatureRequest,
     is_for_case,
@@ -248,7 +249,8 @@ def revoke_signer_requests(session: Session, act: Actor, *, letter_id: str, sign
 
 def list_revoked_signers(session: Session, round_id: str) -> frozenset[str]:
     """Return the ids of the round's revoked requests whose recipient was not sent a new one."""
-    current = aliased(SignatureRequest, sa.select(SignatureRequest).where(is_for_round(round_id)).subquery())
+    not_ended = sa.select(SignatureRequest).where(is_for_round(round_id), ~HAS_ENDED)
+    current = aliased(SignatureRequest, not_ended.subquery())
     is_resent = sa.exists().where(
         current.member_id == SignatureRequest.member_id,
         current.email_key == SignatureRequest.email_key,

@@ -53,7 +53,7 @@ def request_signer(
     act, form = current_actor(), SignerForm().bind_to(round_id or letter_id, member_id)
     signer = db.read(overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id)
     others = db.read(succession.find_other_cases, act, signer=signer)
-    form.cases.choices = [(key, _describe_case(other.stage, act.language)) for key, other in others.items()]
+    form.cases.choices = [(key, describe_case(other.stage, act.language)) for key, other in others.items()]
     if not form.is_submitted():
         form.cases.data = list(others)
     uses: list[LazyMessage] = []
@@ -104,7 +104,7 @@ def send_link(letter_id: str, member_id: str) -> ResponseReturnValue:
     return return_to_status(stage, _describe_follow_up(follow_up))
 
 
-def _describe_case(stage: Stage, language: str) -> str:
+def describe_case(stage: Stage, language: str) -> str:
     """Return the subject and the recipient, which tells copies of a letter apart."""
     names = db.fetch(load_campaign, stage.campaign_id).addressee["names"]
     return " · ".join(get_localized_text(texts, language) for texts in (stage.subject, names) if texts)

@@ -438,6 +438,8 @@ BODIES: Mapping[str, BodySource] = {
     "members.withdraw": {"withdraw-reason": "A mistake."},
     "members.confirm": {"table": base64.b64encode(_MEMBERS.encode()).decode()},
     "members.edit": _edit_member,
+    "desk.add_person": {"email": "copied@member.example"},
+    "desk.choose_signer": {"email": "chosen@member.example", "name": "Rin Oda"},
     "members.edit_association": _edit_association,
     "members.assurance": {"level": "strict"}, "members.officer": {"title": "Chair"}, "members.setup": {},
     "status.backup": {},

@@ -1,0 +1,1 @@
+"""Everyone who can act for a company: the member list, signature requests and accounts together."""

@@ -1,0 +1,144 @@
+"""Change a company's people and pass their letters on, in one transaction.
+
+`portal.members.people.service` checks the permission and ends the access.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns.member_merge import lock_member_campaigns
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.dashboard.people.listing import PersonEntry, list_people
+from portal.identity.people.email_addresses import address_key
+from portal.members.invitations.contacts import has_contact_invitation, invite_corrected_contact
+from portal.members.member_merge import list_company_ids
+from portal.members.people import service as people
+from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.signoffs.requests import holders, overview, succession
+from portal.signoffs.requests.endings import settle_ending
+
+
+@dataclass(frozen=True)
+class Passing:
+    """The cases to pass on. ``about`` is the binding of the step-up proof that an invitation may need."""
+
+    campaign_ids: Collection[str]
+    about: str
+    successor: CompanyPerson | None = None
+
+
+def correct_person(
+    session: Session, act: Actor, *, member_id: str, entry_id: str, person: CompanyPerson, passing: Passing
+) -> None:
+    """Correct a person. If the address changes, the letters pass to it or to ``passing.successor``.
+
+    A contact's invitation is sent again, unless a letter is sent in its place.
+    """
+    entry, person = _lock_entry(session, act, member_id, entry_id), people.clean_person(person)
+    old, is_new_address = entry.person, address_key(person.email) != entry.key
+    if old.name and any(held.signs for held in entry.cases):
+        _require_name(person)
+    if is_new_address and old.name and person.name != old.name and person.title == old.title:
+        person = replace(person, title="")  # It is someone else, and the form showed the leaver's title.
+    was_invited = entry.is_contact and has_contact_invitation(session, member_id)
+    people.correct_person(session, act, member_id=member_id, email=old.email, person=person)
+    if not is_new_address:
+        holders.correct_details(session, member_id, old, person)
+        return
+    _settle(session, act, member_id, entry, replace(passing, successor=passing.successor or person))
+    passed = [held for held in entry.cases if held.stage.campaign_id in passing.campaign_ids]
+    if was_invited and (passing.successor or not any(held.stage.is_open(act.at) for held in passed)):
+        invite_corrected_contact(session, act, member_id=member_id, about=passing.about)
+
+
+def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str, passing: Passing) -> None:
+    """Remove a person. The successor, if any, gets the chosen letters, and a signer's place as well."""
+    entry = _lock_entry(session, act, member_id, entry_id)
+    successor = people.clean_person(passing.successor) if passing.successor else None
+    if successor:
+        _require_name(successor)
+        if address_key(successor.email) == entry.key:
+            raise ValidationError([FieldError("email", msg("Enter a different email address."))])
+    people.remove_person(session, act, member_id=member_id, email=entry.person.email)
+    if successor and entry.is_signer:
+        people.choose_signer(session, act, member_id=member_id, person=successor)
+    _settle(session, act, member_id, entry, replace(passing, successor=successor))
+
+
+def list_open_cases(
+    session: Session, act: Actor, *, member_id: str, email: str
+) -> dict[str, overview.SignerView]:
+    """Return the company's cases with an open letter whose signer is not *email*, by campaign id."""
+    cases: dict[str, overview.SignerView] = {}
+    for stage in holders.list_asked_stages(session, member_id):
+        if stage.is_open(act.at) and stage.campaign_id not in cases:
+            cases[stage.campaign_id] = overview.get_signer(
+                session, act, round_id=None, letter_id=stage.letter_id, member_id=stage.entry_id or member_id
+            )
+    return {
+        campaign_id: view
+        for campaign_id, view in cases.items()
+        if view.request is None or address_key(view.request.email) != address_key(email)
+    }
+
+
+def choose_signer(
+    session: Session, act: Actor, *, member_id: str, person: CompanyPerson, passing: Passing
+) -> None:
+    """Make *person* the signer, also of the chosen open letters. A colleague who had them stays copied."""
+    _lock_cases(session, act, member_id)
+    person = people.clean_person(person)
+    _require_name(person)
+    people.choose_signer(session, act, member_id=member_id, person=person)
+    copied = {address_key(one.email) for one in list_colleagues(session, [member_id]).get(member_id, ())}
+    for campaign_id, view in list_open_cases(session, act, member_id=member_id, email=person.email).items():
+        if campaign_id in passing.campaign_ids:
+            succession.replace_signers(
+                session,
+                act,
+                signers=[view],
+                member_id=view.stage.entry_id or member_id,
+                name=person.name,
+                email=person.email,
+                about=passing.about,
+                keep_copied=view.request is not None and address_key(view.request.email) in copied,
+            )
+    holders.correct_details(session, member_id, replace(person, title=""), person)
+
+
+def _lock_cases(session: Session, act: Actor, member_id: str) -> None:
+    """Lock the company's campaigns before its entry, in the same order as a merge."""
+    require_permission(act, Permission.member_edit)
+    lock_member_campaigns(session, member_ids=list_company_ids(session, member_id))
+
+
+def _lock_entry(session: Session, act: Actor, member_id: str, entry_id: str) -> PersonEntry:
+    _lock_cases(session, act, member_id)
+    for entry in list_people(session, act, member_id=member_id):
+        if entry.id == entry_id:
+            return entry
+    raise StaleDataError(msg("This person is no longer listed for the company."))
+
+
+def _require_name(person: CompanyPerson) -> None:
+    if not person.name:
+        raise ValidationError([FieldError("name", msg("Enter the person’s name."))])
+
+
+def _settle(session: Session, act: Actor, member_id: str, entry: PersonEntry, passing: Passing) -> None:
+    settle_ending(
+        session,
+        act,
+        member_id=member_id,
+        email_key=entry.key,
+        successor=passing.successor,
+        campaign_ids=passing.campaign_ids,
+        about=passing.about,
+    )

@@ -1,0 +1,218 @@
+"""The pages on which staff add, correct and remove a company's people, and choose its signer."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any, Final
+
+from flask import abort, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from wtforms import RadioField, SelectField, SelectMultipleField, StringField
+from wtforms.validators import Length
+from wtforms.widgets import CheckboxInput
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.assurance import Assurance
+from portal.core.errors import NotFound, PortalError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission
+from portal.dashboard.people import changes
+from portal.dashboard.people.listing import PersonEntry, list_people
+from portal.dashboard.views.base import bp
+from portal.identity.people.email_addresses import address_key
+from portal.members import service as members
+from portal.members.invitations.revocation import can_join_without_account
+from portal.members.people.colleagues import CompanyPerson
+from portal.members.people.service import add_colleague
+from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.holders import list_unissued_signatures
+from portal.signoffs.requests.stage import Stage
+from portal.signoffs.views.signers import describe_case
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.forms import StepUpForm
+from portal.web.layout import LANGUAGE_NAMES
+from portal.web.responses import flash_and_redirect, flash_problem
+
+_TYPED: Final = "typed"
+_NOBODY: Final = "nobody"
+
+
+class _PersonForm(StepUpForm):
+    """A person, and the letters to pass on. Only an invitation with a role needs the step-up."""
+
+    permission = Permission.invitation_send
+    typed = ("email", "successor")
+
+    name = StringField(_l("Name"), [Length(max=200)])
+    email = StringField(_l("Email address"), [Length(max=320)], render_kw={"type": "email"})
+    title = StringField(_l("Job title"), [Length(max=200)])
+    language = SelectField(
+        _l("Email language"), choices=[("", _l("Automatic")), *LANGUAGE_NAMES.items()], default=""
+    )
+    successor = RadioField(_l("Who takes over?"), choices=[(_TYPED, "")], default=_TYPED)
+    cases = SelectMultipleField(
+        _l("Letters to pass on"),
+        option_widget=CheckboxInput(),
+        validate_choice=False,  # A case that has changed since the page was shown is left alone.
+    )
+    invites = False
+    """Whether saving may invite someone to a role."""
+
+    @property
+    def person(self) -> CompanyPerson:
+        fields = (self.email, self.name, self.title, self.language)
+        return CompanyPerson(*(field.data or "" for field in fields))
+
+    def offer_cases(self, stages: Sequence[Stage]) -> None:
+        """List the cases, ticked by default."""
+        act = current_actor()
+        self.cases.choices = [(stage.campaign_id, describe_case(stage, act.language)) for stage in stages]
+        if not self.is_submitted():
+            self.cases.data = [stage.campaign_id for stage in stages]
+        levels = {stage.assurance for stage in stages if stage.is_open(act.at)}
+        self.invites = Assurance.strict in levels or (bool(levels) and db.fetch(has_two_person_rule))
+
+    def get_actor(self) -> Actor:
+        return self.verify_step_up() if self.invites else current_actor()
+
+    def get_passing(self, successor: CompanyPerson | None = None) -> changes.Passing:
+        return changes.Passing(self.cases.data or (), self.about, successor)
+
+
+@route(bp, "/members/<member_id>/people/new", Permission.member_edit, methods=["GET", "POST"])
+def add_person(member_id: str) -> ResponseReturnValue:
+    """Add a colleague."""
+    form = _PersonForm()
+    if form.validate_on_submit():
+        with form.catch_errors(PortalError, excluding=NotFound):
+            db.run(add_colleague, current_actor(), member_id=member_id, person=form.person)
+            return _return_to_company(msg("Colleague added."), member_id)
+    return _render("add", member_id, form)
+
+
+@route(bp, "/members/<member_id>/people/correct", Permission.member_edit, methods=["GET", "POST"])
+def correct_person(member_id: str) -> ResponseReturnValue:
+    """Correct the person in the query string, or else the contact."""
+    people = db.read(list_people, current_actor(), member_id=member_id)
+    if "person" in request.args:
+        entry = _find_entry(member_id, people)
+    elif contact := next((entry for entry in people if entry.is_contact), None):
+        entry = contact
+    else:
+        return redirect(url_for("desk.choose_signer", member_id=member_id), 303)
+    form, others = _PersonForm(data=asdict(entry.person)).bind_to(entry.id), _get_others(people, entry)
+    form.successor.choices = [(_TYPED, _l("This person, at the new address")), *_list_choices(others)]
+    form.offer_cases([held.stage for held in entry.cases])
+    form.invites = form.invites or (entry.is_contact and not db.fetch(can_join_without_account))
+    if form.validate_on_submit():
+        with form.catch_errors(PortalError, excluding=NotFound):
+            db.run(
+                changes.correct_person,
+                form.get_actor(),
+                member_id=member_id,
+                entry_id=entry.id,
+                person=form.person,
+                passing=form.get_passing(others.get(form.successor.data)),
+            )
+            if address_key(form.person.email.strip()) == entry.key:
+                return _return_to_company(msg("Details saved."), member_id)
+            return _return_to_company(_describe_ending(entry), member_id)
+    return _render("correct", member_id, form, entry, has_others=bool(others))
+
+
+@route(bp, "/members/<member_id>/people/remove", Permission.member_edit, methods=["GET", "POST"])
+def remove_person(member_id: str) -> ResponseReturnValue:
+    """Remove the person in the query string. Staff must choose who follows a signer."""
+    people = db.read(list_people, current_actor(), member_id=member_id)
+    entry = _find_entry(member_id, people)
+    form, others = _PersonForm().bind_to(entry.id), _get_others(people, entry)
+    form.successor.choices = [*_list_choices(others), (_TYPED, _l("Someone else")), (_NOBODY, _l("Nobody"))]
+    if not form.successor.raw_data:
+        default = next((other.id for other in people if other.is_signer and other.id in others), _NOBODY)
+        form.successor.data = None if entry.is_signer else default
+    form.offer_cases([held.stage for held in entry.cases])
+    if form.validate_on_submit():
+        successor = form.person if form.successor.data == _TYPED else others.get(form.successor.data)
+        with form.catch_errors(PortalError, excluding=NotFound):
+            db.run(
+                changes.remove_person,
+                form.get_actor(),
+                member_id=member_id,
+                entry_id=entry.id,
+                passing=form.get_passing(successor),
+            )
+            return _return_to_company(_describe_ending(entry), member_id)
+    return _render("remove", member_id, form, entry, typed=_TYPED)
+
+
+@route(bp, "/members/<member_id>/people/signer", Permission.member_edit, methods=["GET", "POST"])
+def choose_signer(member_id: str) -> ResponseReturnValue:
+    """Make the person in the query string, or else a new one, the signer."""
+    act = current_actor()
+    people = db.read(list_people, act, member_id=member_id)
+    entry = _find_entry(member_id, people) if "person" in request.args else None
+    form = _PersonForm(data=asdict(entry.person) if entry else None).bind_to(entry.id if entry else member_id)
+    if entry:
+        form.email.data = entry.person.email
+    cases = db.read(changes.list_open_cases, act, member_id=member_id, email=entry.key if entry else "")
+    form.offer_cases([view.stage for view in cases.values()])
+    if form.validate_on_submit():
+        with form.catch_errors(PortalError, excluding=NotFound):
+            db.run(
+                changes.choose_signer,
+                form.get_actor(),
+                member_id=member_id,
+                person=form.person,
+                passing=form.get_passing(),
+            )
+            message = msg("%(name)s is now the signer.", name=form.person.name)
+            return _return_to_company(message, member_id)
+    former = next((other.person for other in people if other.is_contact and other is not entry), None)
+    return _render("signer", member_id, form, entry, former=former)
+
+
+def _find_entry(member_id: str, people: Sequence[PersonEntry]) -> PersonEntry:
+    """Return the person in the query string. If they have gone, return to the company's page."""
+    entries, entry_id = {entry.id: entry for entry in people}, request.args.get("person", "")
+    if entry_id not in entries:
+        flash_problem(msg("This person is no longer listed for the company."))
+        abort(redirect(url_for("members.show", member_id=member_id), 303))
+    return entries[entry_id]
+
+
+def _get_others(people: Sequence[PersonEntry], entry: PersonEntry) -> dict[str, CompanyPerson]:
+    """Return those who can take over, by id. A signer needs a name."""
+    return {other.id: other.person for other in people if other is not entry and other.person.name}
+
+
+def _list_choices(people: dict[str, CompanyPerson]) -> list[tuple[str, str]]:
+    return [(entry_id, f"{person.name} · {person.email}") for entry_id, person in people.items()]
+
+
+def _describe_ending(entry: PersonEntry) -> LazyMessage:
+    return msg("Saved. The links and codes sent to %(email)s no longer work.", email=entry.person.email)
+
+
+def _return_to_company(message: LazyMessage, member_id: str) -> ResponseReturnValue:
+    return flash_and_redirect(message, "members.show", member_id=member_id)
+
+
+def _render(
+    name: str, member_id: str, form: _PersonForm, entry: PersonEntry | None = None, **context: Any
+) -> ResponseReturnValue:
+    member = db.read(members.get_member, current_actor(), member_id=member_id)
+    signatures = db.fetch(list_unissued_signatures, member_id) if entry and entry.cases else []
+    page = render_template(
+        f"desk/people/{name}.html",
+        member=member,
+        form=form,
+        entry=entry,
+        action=url_for(request.endpoint or "", member_id=member_id, person=entry.id if entry else None),
+        signed=[one.stage for one in signatures if entry and address_key(one.email) == entry.key],
+        **context,
+    )
+    return page, form.status_code

@@ -1,0 +1,63 @@
+"""Move a duplicate entry's colleagues in a merge. The caller checks permissions and locks both entries."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.i18n.messages import msg
+from portal.identity.people.email_addresses import address_key
+from portal.members.merge_plan import MergePlan
+from portal.members.models import Colleague, EndedAccess, Member
+from portal.members.people.access import end_access
+from portal.members.people.colleagues import MAX_COLLEAGUES
+
+
+def find_removed_addresses(session: Session, survivor: Member) -> set[str]:
+    """Return the keys of the addresses that were removed from the member, and not listed again."""
+    ended = set(session.scalars(sa.select(EndedAccess.email_key).filter_by(member_id=survivor.id)))
+    return ended - {address_key(survivor.contact_email), *_load_colleagues(session, survivor)}
+
+
+def plan_colleague_merge(session: Session, duplicate: Member, survivor: Member) -> MergePlan:
+    """Say which colleagues move, and which of the duplicate's people stay removed."""
+    removed = find_removed_addresses(session, survivor)
+    moving = _list_moving(session, duplicate, survivor, removed)
+    emails = [duplicate.contact_email, *(row.email for row in _load_colleagues(session, duplicate).values())]
+    too_many = msg("A company can have up to %(n)s colleagues. Remove one first.", n=MAX_COLLEAGUES)
+    return MergePlan(
+        (too_many,) if len(moving) + len(_load_colleagues(session, survivor)) > MAX_COLLEAGUES else (),
+        tuple(msg("Copied colleague: %(email)s", email=row.email) for row in moving),
+        tuple(
+            msg("%(email)s was removed from the member that you are keeping, and loses access.", email=email)
+            for email in emails
+            if address_key(email) in removed
+        ),
+    )
+
+
+def move_colleagues(
+    session: Session, act: Actor, duplicate: Member, survivor: Member, removed: set[str]
+) -> None:
+    """Move the colleagues once the contact is settled, and end the *removed* addresses at the duplicate."""
+    moving = _list_moving(session, duplicate, survivor, removed)
+    for row in _load_colleagues(session, duplicate).values():
+        if row in moving:
+            row.member_id = survivor.id
+        else:
+            session.delete(row)
+    if promoted := _load_colleagues(session, survivor).get(address_key(survivor.contact_email)):
+        session.delete(promoted)
+    for key in sorted(removed):
+        end_access(session, act, duplicate.id, key)
+
+
+def _list_moving(session: Session, duplicate: Member, survivor: Member, removed: set[str]) -> list[Colleague]:
+    excluded = {*removed, address_key(survivor.contact_email), *_load_colleagues(session, survivor)}
+    return [row for key, row in _load_colleagues(session, duplicate).items() if key not in excluded]
+
+
+def _load_colleagues(session: Session, member: Member) -> dict[str, Colleague]:
+    query = sa.select(Colleague).filter_by(member_id=member.id).order_by(Colleague.id)
+    return {row.email_key: row for row in session.scalars(query)}

@@ -1,0 +1,180 @@
+"""Add, correct and remove a company's people, and choose its signer. The signer is the member's contact.
+
+Each function requires the permission to edit members, and locks the member. Errors name the fields of
+`CompanyPerson`. The log records no names or addresses.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
+from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.members.dto import MemberView
+from portal.members.models import Colleague, Member
+from portal.members.people.access import end_access
+from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson
+from portal.members.registry.service import edit_member, member_view
+from portal.members.registry.validation import MemberRow, get_member_row_errors
+
+
+def get_contact(member: MemberView) -> CompanyPerson | None:
+    """Return the member's contact, or None if it has no address."""
+    if not member.contact_email:
+        return None
+    return CompanyPerson(
+        member.contact_email, member.contact_name, member.contact_title, member.contact_language
+    )
+
+
+def clean_person(person: CompanyPerson) -> CompanyPerson:
+    """Return the person without surrounding spaces, or raise `ValidationError`. The contact's rules apply."""
+    person = CompanyPerson(person.email.strip(), person.name.strip(), person.title.strip(), person.language)
+    problems = [
+        FieldError(str(problem.where).removeprefix("contact_"), problem.sentence)
+        for problem in get_member_row_errors(_with_contact(MemberRow(names={}), person))
+        if str(problem.where).startswith("contact_")
+    ]
+    if not person.email and (problem := get_email_error("")):
+        problems.append(FieldError("email", problem))
+    if problems:
+        raise ValidationError(problems)
+    return person
+
+
+def add_colleague(session: Session, act: Actor, *, member_id: str, person: CompanyPerson) -> None:
+    """Copy a person on the company's future letters. Raises `ValidationError` if they are already listed."""
+    member, colleagues = _lock_people(session, act, member_id)
+    person = clean_person(person)
+    _require_unlisted(member, colleagues, person)
+    _require_room(len(colleagues) + 1)
+    _store_colleague(session, act, member_id, person)
+
+
+def correct_person(
+    session: Session, act: Actor, *, member_id: str, email: str, person: CompanyPerson
+) -> None:
+    """Replace the details of whoever has the address *email*. Only a new address ends the old one's access.
+
+    The worker passes a contact's letters to the new address, unless the caller settles the ending first.
+    Someone who only holds requests is not added to the list.
+    """
+    member, colleagues = _lock_people(session, act, member_id)
+    person, key = clean_person(person), address_key(email)
+    is_new_address = address_key(person.email) != key
+    is_contact = bool(key) and key == address_key(member.contact_email)
+    if is_new_address and (is_contact or key in colleagues):
+        _require_unlisted(member, colleagues, person)
+    if is_contact:
+        _store_contact(session, act, member, person)
+        return
+    if key in colleagues:
+        _store_colleague(session, act, member_id, person, colleagues[key])
+    if is_new_address:
+        end_access(session, act, member_id, email)
+
+
+def remove_person(session: Session, act: Actor, *, member_id: str, email: str) -> None:
+    """Take the address off the company's list, if it is on it, and end its access. An account stays."""
+    member, colleagues = _lock_people(session, act, member_id)
+    key = address_key(email)
+    if key == address_key(member.contact_email):
+        _store_contact(session, act, member, CompanyPerson(""))
+    if key in colleagues:
+        session.delete(colleagues[key])
+    end_access(session, act, member_id, email)
+
+
+def choose_signer(session: Session, act: Actor, *, member_id: str, person: CompanyPerson) -> None:
+    """Make a colleague or a new person the signer of future letters. The former one becomes a colleague.
+
+    No access ends, and letters that have been sent keep their signers.
+    """
+    member, colleagues = _lock_people(session, act, member_id)
+    person, former = clean_person(person), get_contact(member_view(member))
+    key = address_key(person.email)
+    if former and address_key(former.email) not in {key, *colleagues}:
+        _require_room(len(colleagues.keys() - {key}) + 1)
+        _store_colleague(session, act, member_id, former)
+    _store_contact(session, act, member, person)
+    member.contact_changed_at = act.at  # The choice outranks an earlier hand-over, even by the same contact.
+
+
+def replace_colleagues(
+    session: Session, act: Actor, *, member_id: str, people: Sequence[CompanyPerson], contact_email: str
+) -> None:
+    """Make *people* the company's colleagues, and remove the others.
+
+    Call this before changing the contact to *contact_email*, so that someone who only changes places keeps
+    their access. That address is not stored as a colleague.
+    """
+    _member, colleagues = _lock_people(session, act, member_id)
+    wanted = {address_key(person.email): person for person in map(clean_person, people)}
+    contact_key = address_key(contact_email)
+    wanted.pop(contact_key, None)
+    _require_room(len(wanted))
+    for key, row in colleagues.items():
+        if key not in {*wanted, contact_key}:
+            remove_person(session, act, member_id=member_id, email=row.email)
+    for key, person in wanted.items():
+        _store_colleague(session, act, member_id, person, colleagues.get(key))
+
+
+def _lock_people(session: Session, act: Actor, member_id: str) -> tuple[Member, dict[str, Colleague]]:
+    require_permission(act, Permission.member_edit)
+    member = db.lock_row(session, Member, member_id)
+    if member.is_supporter:
+        raise NotFound
+    rows = session.scalars(sa.select(Colleague).where(Colleague.member_id == member_id))
+    return member, {row.email_key: row for row in rows}
+
+
+def _require_unlisted(member: Member, colleagues: dict[str, Colleague], person: CompanyPerson) -> None:
+    if address_key(person.email) in {address_key(member.contact_email), *colleagues}:
+        message = msg("%(email)s is already one of this company’s people.", email=person.email)
+        raise ValidationError([FieldError("email", message)])
+
+
+def _require_room(count: int) -> None:
+    if count > MAX_COLLEAGUES:
+        message = msg("A company can have up to %(n)s colleagues. Remove one first.", n=MAX_COLLEAGUES)
+        raise ValidationError([FieldError("colleagues", message)])
+
+
+def _with_contact(row: MemberRow, person: CompanyPerson) -> MemberRow:
+    return replace(
+        row,
+        contact_email=person.email,
+        contact_name=person.name,
+        contact_title=person.title,
+        contact_language=person.language,
+    )
+
+
+def _store_contact(session: Session, act: Actor, member: Member, person: CompanyPerson) -> None:
+    view = member_view(member)
+    row = _with_contact(MemberRow.from_view(view), person)
+    edit_member(session, act, member_id=member.id, row=row, shown=view.digest, require_reading=False)
+
+
+def _store_colleague(
+    session: Session, act: Actor, member_id: str, person: CompanyPerson, row: Colleague | None = None
+) -> None:
+    if row and CompanyPerson(row.email, row.name, row.title, row.language) == person:
+        return
+    row = row or Colleague(id=new_id(), member_id=member_id)
+    row.email, row.email_key = person.email, address_key(person.email)
+    row.name, row.title, row.language = person.name, person.title, person.language
+    session.add(row)
+    session.flush()
+    log.append(session, act, "members:colleague:saved", member_id, {"colleague": row.id})

@@ -1,0 +1,192 @@
+"""Staff manage a company's people on its page."""
+
+from dataclasses import replace
+
+import lxml.html
+import pytest
+
+from portal import db
+from portal.core.errors import Forbidden, ValidationError
+from portal.dashboard.people.listing import list_people
+from portal.members import member_merge
+from portal.members import service as members
+from portal.members.invitations.contacts import invite_contacts
+from portal.members.people import service as people
+from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
+from portal.signoffs.requests import service as requests
+from portal.signoffs.voiding.service import review_approvals
+from tests.signoffs.requests.conftest import draft, vote
+from tests.signoffs.requests.helpers import EMAIL, client_with, latest_token, send_request, start_code_session
+from tests.support.sessions import client_for
+
+__all__ = ["draft", "vote"]
+
+KANA = CompanyPerson(EMAIL, "Kana Mori", "Counsel")
+RIN = CompanyPerson("rin@company.example", "Rin Oda")
+
+
+def change(scenario, use_case, member=0, **arguments):
+    return db.run(use_case, scenario.staff, member_id=scenario.member_ids[member], **arguments)
+
+
+def entries(scenario, member=0):
+    return {entry.person.email: entry for entry in change(scenario, list_people, member)}
+
+
+def colleagues(scenario):
+    return db.fetch(list_colleagues).get(scenario.member_ids[0], [])
+
+
+def make_kana_contact(scenario, member=0):
+    email = change(scenario, members.get_member, member).contact_email
+    change(scenario, people.correct_person, member, email=email, person=KANA)
+
+
+def post_form(client, path, field, **changes):
+    """Submit the form that has *field* with its defaults, as a browser would."""
+    response = client.get(path, follow_redirects=True)
+    form = next(form for form in lxml.html.fromstring(response.text).forms if field in form.inputs)
+    data = dict(form.form_values()) | changes
+    return client.post(form.action or response.request.path, data=data, follow_redirects=True)
+
+
+def edit(app, scenario, page, address, **changes):
+    path = f"/members/{scenario.member_ids[0]}/people/{page}?person={entries(scenario)[address].id}"
+    return post_form(client_for(app, scenario.staff.person_id), path, "email", **changes)
+
+
+def can_open(app, scenario, session):
+    return client_with(app, session).get(f"/rounds/{scenario.round.id}/sign").status_code == 200
+
+
+@pytest.fixture
+def kana(vote):
+    """The session of the first company's contact, who was asked to sign."""
+    make_kana_contact(vote)
+    return start_code_session(send_request(vote))
+
+
+def test_corrected_address_takes_the_letter_and_the_old_one_loses_it(app, vote, kana):
+    assert can_open(app, vote, kana)
+    assert "no longer work" in edit(app, vote, "correct", EMAIL, email="kana@company.example").text
+    assert not can_open(app, vote, kana)
+    assert can_open(app, vote, start_code_session(latest_token()))
+    assert EMAIL not in entries(vote)
+    assert entries(vote)["kana@company.example"].person.title == "Counsel"
+
+
+def test_successor_does_not_inherit_the_job_title(app, vote, kana):
+    edit(app, vote, "correct", EMAIL, email=RIN.email, name=RIN.name)
+    entry = entries(vote)[RIN.email]
+    assert (entry.person.title, entry.cases[0].person.title) == ("", "")
+
+
+def test_corrected_name_reaches_the_letter_and_ends_nothing(app, vote, kana):
+    edit(app, vote, "correct", EMAIL, name="Kana Morii")
+    assert can_open(app, vote, kana)
+    assert entries(vote)[EMAIL].cases[0].person.name == "Kana Morii"
+
+
+def test_removing_a_signer_needs_a_choice(app, vote, kana):
+    assert edit(app, vote, "remove", EMAIL).status_code == 422
+    edit(app, vote, "remove", EMAIL, successor="nobody")
+    assert not can_open(app, vote, kana)
+    assert change(vote, members.get_member).contact_email == ""
+    assert not any(entry.is_signer or entry.cases for entry in entries(vote).values())
+
+
+def test_removed_signers_successor_gets_the_place_and_the_letter(app, vote, kana):
+    change(vote, people.add_colleague, person=RIN)
+    edit(app, vote, "remove", EMAIL, successor=entries(vote)[RIN.email].id)
+    entry = entries(vote)[RIN.email]
+    assert (entry.is_signer, entry.is_colleague, entry.cases[0].signs) == (True, False, True)
+
+
+def test_person_who_only_holds_a_request_can_be_removed(app, vote):
+    session = start_code_session(send_request(vote, use_case=requests.request_works))
+    page = edit(app, vote, "remove", EMAIL, successor="nobody").text
+    assert "People whose links no longer work" in page
+    assert EMAIL not in entries(vote)
+    assert not can_open(app, vote, session)
+
+
+def test_chosen_signer_takes_open_letters_and_the_former_one_is_copied(app, vote, kana):
+    change(vote, people.add_colleague, person=RIN)
+    edit(app, vote, "signer", RIN.email, title="President")
+    new, former = entries(vote)[RIN.email], entries(vote)[EMAIL]
+    assert (new.is_signer, new.cases[0].signs, new.cases[0].person.title) == (True, True, "President")
+    assert (former.is_colleague, former.cases[0].is_copy) == (True, True)
+    assert "1 colleague copied" in client_for(app, vote.staff.person_id).get("/members").text
+
+
+def test_signature_of_a_removed_address_is_offered_for_voiding(app, vote, kana):
+    path = f"/rounds/{vote.round.id}/sign"
+    post_form(client_with(app, kana), path, "title", title="Counsel", naming="public", decision="approve")
+    page = edit(app, vote, "correct", EMAIL, email="kana@company.example").text
+    (warning,) = db.read(review_approvals, vote.staff, view=vote.round).signer_changes
+    assert f"/approvals/{warning.approval.id}/void" in page
+
+
+def test_editing_the_member_keeps_its_contact_and_the_released_post_ends_access(app, vote, kana):
+    client, path = client_for(app, vote.staff.person_id), f"/members/{vote.member_ids[0]}/edit"
+    assert "Member updated." in post_form(client, path, "slug", category="games").text
+    assert entries(vote)[EMAIL].person == KANA
+    post_form(client, path, "slug", contact_email=RIN.email)
+    assert not can_open(app, vote, kana)
+
+
+def test_change_email_address_leads_to_the_person_and_invites_again(app, vote):
+    make_kana_contact(vote)
+    (invitation,) = db.run(invite_contacts, vote.staff, member_ids=[vote.member_ids[0]])
+    client = client_for(app, vote.staff.person_id)
+    post_form(client, f"/invitations/{invitation.id}/address", "title", email=RIN.email)
+    pending = [one.email for one in change(vote, members.list_invitations) if one.state == "pending"]
+    assert pending == [RIN.email]
+
+
+def test_colleagues_are_validated_limited_and_changed_only_by_staff(draft):
+    make_kana_contact(draft)
+    for bad in (CompanyPerson(""), CompanyPerson("no"), replace(RIN, name="a\u202eb"), KANA):
+        with pytest.raises(ValidationError):
+            change(draft, people.add_colleague, person=bad)
+    for number in range(MAX_COLLEAGUES):
+        change(draft, people.add_colleague, person=CompanyPerson(f"p{number}@company.example"))
+    for use_case in (people.add_colleague, people.choose_signer):
+        with pytest.raises(ValidationError):
+            change(draft, use_case, person=RIN)
+    with pytest.raises(Forbidden):
+        db.run(people.remove_person, replace(draft.staff, roles=frozenset()), member_id="0", email=EMAIL)
+
+
+def test_replaced_list_ends_only_those_left_out(app, vote, kana):
+    change(vote, people.replace_colleagues, people=[KANA], contact_email=RIN.email)
+    change(vote, people.choose_signer, person=RIN)
+    assert can_open(app, vote, kana)
+    change(vote, people.replace_colleagues, people=[], contact_email=RIN.email)
+    assert not can_open(app, vote, kana)
+
+
+def test_merge_moves_colleagues_but_not_a_removed_address(draft):
+    make_kana_contact(draft)
+    change(draft, people.remove_person, email=EMAIL)
+    make_kana_contact(draft, 1)
+    change(draft, people.add_colleague, 1, person=RIN)
+    ids = {"kept_id": draft.member_ids[0], "twin_id": draft.member_ids[1]}
+    plan = db.fetch(lambda session: member_merge.plan_registry_merge(session, **ids))
+    assert f"Copied colleague: {RIN.email}" in [message.render("en") for message in plan.moves]
+    db.run(member_merge.merge_entry, draft.staff, **ids)
+    assert colleagues(draft) == [RIN]
+    assert EMAIL not in entries(draft)
+
+
+@pytest.mark.parametrize("contacts", [0, 1])
+def test_importing_the_export_changes_nothing(app, draft, contacts):
+    for member in range(contacts):
+        make_kana_contact(draft, member)
+    for member in range(3):
+        change(draft, people.add_colleague, member, person=replace(RIN, title="Director", language="ja"))
+    data = client_for(app, draft.staff.person_id).get("/members.csv").data
+    assert RIN.email.encode() in data
+    plan = db.read(members.plan_import, draft.staff, data=data)
+    assert not plan.problems
+    assert [line.changes for line in plan.lines if line.outcome != "same"] == []
