@@ -53,7 +53,7 @@ from portal.ops.status import views as status
 from portal.rehearsal import views as rehearsal
 from portal.sending import views as sending
 from portal.signoffs import views as signoffs
-from portal.signoffs.views import link_auth, resume
+from portal.signoffs.views import company_binding, link_auth, resume
 from portal.tasks import views as tasks
 from portal.web import access, keep_or_edit, layout, responses
 from portal.web.cookies import SessionCookie
@@ -214,6 +214,7 @@ def _init_request_handling(app: Flask) -> None:
     login.session_protection = None  # The session table decides which sessions are valid.
     login.user_loader(hooks.load_user)
     app.before_request(link_auth.activate_stored_session)
+    app.before_request(company_binding.check_company)
     app.before_request(resume.offer_new_code)
     app.before_request(access.check_access)
     submissions.init(app)

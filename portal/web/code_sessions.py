@@ -50,6 +50,11 @@ def get_active_token() -> str | None:
     return cookie.get(_ACTIVE_KEY)
 
 
+def list_tokens() -> list[str]:
+    """Return the tokens of all the browser's sessions, of any kind, live or ended."""
+    return list(filter(None, {get_active_token(), *(entry.token for entry in list_stored())}))
+
+
 def activate(entry: StoredSession) -> None:
     """Load the user from this session from now on. Call it before the user is first needed."""
     if get_active_token() != entry.token:

@@ -142,13 +142,13 @@ def _get_serializer() -> URLSafeTimedSerializer:
 
 def get_return_path() -> str:
     """Return a local path that accepts GET: the current page, else the referrer, else the home page."""
-    for path in (request.full_path.rstrip("?"), _get_referrer_path()):
+    for path in (request.full_path.rstrip("?"), get_referrer_path()):
         if validate_local_path(path) and path is not None and _accepts_get(path):
             return path
     return url_for("desk.home")
 
 
-def _get_referrer_path() -> str | None:
+def get_referrer_path() -> str | None:
     """Return the referrer's path if it is a page of this portal."""
     try:
         referrer = urlsplit(request.referrer or "")

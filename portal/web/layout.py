@@ -37,7 +37,7 @@ from portal.web.hooks import get_hooks
 from portal.web.jinja import environment, filters
 from portal.web.jinja.filters import finalize, get_native_language_name
 from portal.web.local_access import is_demo_available, is_inbox_available
-from portal.web.parameters import validate_local_path
+from portal.web.parameters import add_query, validate_local_path
 
 __all__ = ["CALENDAR_CHOICES", "LANGUAGE_NAMES", "NAVIGATION", "NavigationItem", "finalize", "init"]
 
@@ -177,7 +177,7 @@ def init(app: Flask, settings: Settings) -> None:
     app.register_blueprint(styleguide.bp)
     assets.init(app)
     environment.init(app)
-    app.jinja_env.filters.update(filters.FILTERS)
+    app.jinja_env.filters.update(filters.FILTERS, add_query=add_query)
 
     app.jinja_env.globals.update(
         asset=get_static_url,

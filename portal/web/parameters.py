@@ -4,11 +4,22 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from typing import Final
+from urllib.parse import urlencode
 
 from flask import request
 from werkzeug.datastructures import FileStorage
 
 from portal.core.errors import NotFound
+
+COMPANY_PARAMETER: Final = "acting_for"
+"""The query parameter that binds a URL to a company (see `portal.signoffs.views.company_binding`)."""
+
+
+def add_query(url: str, /, **values: object) -> str:
+    """Return *url*, which may already have a query or a fragment, with more query parameters."""
+    base, mark, fragment = url.partition("#")
+    return f"{base}{'&' if '?' in base else '?'}{urlencode(values)}{mark}{fragment}"
 
 
 def get_int_parameter(name: str, default: int, most: int = 99_999_999) -> int:

@@ -47,7 +47,7 @@ def go_to_stage(app, office, stage):
 def test_circulating_emails_link_with_deadline_and_message_without_invitation(letter):
     circulate(letter)
     (email,) = read_mail(JANE)
-    assert re.match(r"Please comment by \d+ \w+ \d{4}: Harbour fees\n", email)
+    assert re.match(r"Please comment by \d+ \w+ \d{4}: Harbour fees – Acme, Inc.\n", email)
     assert "Thoughts?" in email
     assert letter.column("SELECT id FROM invitation") == []
     assert [
@@ -179,9 +179,9 @@ def test_simple_letter_sends_only_request_code_and_receipt_before_issue(app, let
     Visitor(app).sign()
     db.run(signoffs.close_round, letter.staff, round_id=view.id)
     assert [email.partition("\n")[0] for email in read_mail(JANE)] == [
-        "Please review and sign: Harbour fees",
-        "Your verification code: Harbour fees",
-        "Receipt for your answer: Harbour fees",
+        "Please review and sign: Harbour fees – Acme, Inc.",
+        "Your verification code: Harbour fees – Acme, Inc.",
+        "Receipt for your answer: Harbour fees – Acme, Inc.",
     ]
     assert Visitor(app).status == 200  # The receipt has a link of its own.
 

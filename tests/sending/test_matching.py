@@ -138,10 +138,10 @@ def test_saved_signer_keeps_new_member_choice_and_request_language(office_on_eac
 def test_one_person_signs_for_two_companies_in_one_browser(app, office):
     restore_step_up(app)
     office.send([signer_for("Acme", JANE), signer_for("Borealis", JANE)])
-    links = {re.search(r"/sign/[\w-]+", text)[0] for text in read_mail(JANE)}
+    first, second = {re.search(r"/sign/[\w-]+", text)[0] for text in read_mail(JANE)}
     visitor = Visitor(app)
-    for link in links:
-        visitor.open(link).sign()
+    visitor.open(first).sign()
+    visitor.open(second).press("Approve and sign", title="Counsel")
     signed = office.column("SELECT member_id FROM signoff")
     assert (len(signed), set(signed)) == (2, set(office.column("SELECT member_id FROM roll_entry")))
 

@@ -92,8 +92,7 @@ def start_browser_session(
 
 
 def _end_browser_sessions(keep: Sequence[StoredSession] = ()) -> None:
-    tokens = {code_sessions.get_active_token(), *(entry.token for entry in code_sessions.list_stored())}
-    for token in filter(None, tokens - {entry.token for entry in keep}):
+    for token in set(code_sessions.list_tokens()) - {entry.token for entry in keep}:
         db.run(identity.sign_out, current_actor(), token=token)
 
 

@@ -4,7 +4,8 @@ A template, ``templates/mail/<name>.txt``, is plain text that starts with a ``Su
 context it receives:
 
 - ``association``: the association's name in the reader's language.
-- ``greeting(company, person)``: the salutation. The closing and the signature are added automatically.
+- ``greeting(company, person)``: the salutation. The company is also added to the subject. The closing and
+  the signature are added automatically.
 - ``button(label, path)``, ``facts((label, value), …)``, ``quote(text)`` and ``show_code(value)``: blocks.
 - ``show_link(url)``: a link to a URL that the application built, never one that a user wrote.
 - ``letter_button(label, path)``: a button that opens the reader's personal link if there is one, else *path*.
@@ -40,6 +41,7 @@ from portal.notifications.outbox import COVER_NOTE, PERSONAL_LINK_KEY
 
 TEMPLATES: Final = TEMPLATES_DIR / "mail"
 LOGO_CONTENT_ID: Final = "logo@rensho.invalid"
+_SUBJECT_NAMES_COMPANY: Final = frozenset({"invitation", "invitation_reminder", "campaigns/invited"})
 _BLOCK_MARKER: Final = f"block-{secrets.token_hex(16)}-"
 _URL_MARKER: Final = f"url-{secrets.token_hex(16)}"
 
@@ -78,6 +80,8 @@ class _TemplateHelpers:
     association: str
     blocks: list[Block] = field(default_factory=list)
     text_files: dict[str, str] = field(default_factory=dict)
+    company: str = ""
+    """The name of the company that the greeting addresses."""
 
     @property
     def is_japanese(self) -> bool:
@@ -89,7 +93,8 @@ class _TemplateHelpers:
 
     def greeting(self, company: Mapping[str, str] | None = None, person: str = "") -> str:
         """Return the salutation and, in Japanese, the customary opening, each followed by a blank line."""
-        parts = [build_salutation(_localize(company, self.language), _to_one_line(person))]
+        self.company = _localize(company, self.language)
+        parts = [build_salutation(self.company, _to_one_line(person))]
         if self.is_japanese and self.association:
             parts.append(msg("We are writing on behalf of %(association)s.", association=self.association))
         return "".join(f"{part.render(self.language)}\n\n" for part in parts if part)
@@ -197,6 +202,9 @@ def render_message(
     subject_line, _, body = text.partition("\n")
     if not subject_line.startswith("Subject: ") or not body.strip():
         raise PermanentMailError(f"{template}.txt must begin with a line “Subject: …” and have a text")
+    subject = subject_line.removeprefix("Subject: ").replace(_URL_MARKER, mail.base_url)
+    if helpers.company and template not in _SUBJECT_NAMES_COMPANY:  # One address may act for several.
+        subject = msg("%(subject)s – %(company)s", subject=subject, company=helpers.company).render(language)
     notes = [
         msg("%(name)s could not be attached. Download it using the link above.", name=name)
         for name in omitted_files
@@ -205,7 +213,7 @@ def render_message(
         notes.append(msg("Kind regards,"))
     return RenderedEmail(
         # Collapse whitespace, so that a line break in a name cannot inject a header.
-        subject=" ".join(subject_line.removeprefix("Subject: ").replace(_URL_MARKER, mail.base_url).split()),
+        subject=" ".join(subject.split()),
         language=language,
         association=association,
         blocks=(*_parse_blocks(body, helpers), *(Paragraph((note.render(language),)) for note in notes)),

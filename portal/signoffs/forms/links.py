@@ -24,6 +24,7 @@ from portal.signoffs.forms.answers import SignoffForm
 from portal.web.form_recovery import SavedForm, load_saved_form
 from portal.web.forms import Form
 from portal.web.imports import TABLE_FILE_TYPES
+from portal.web.parameters import COMPANY_PARAMETER
 
 
 class LinkTask(StrEnum):
@@ -49,6 +50,8 @@ class CodeForm(Form):
 
     template = "signoffs/sign_code.html"
     """The page that asks for the code."""
+    code_endpoint = "signoffs.link_code"
+    """Where that page posts to."""
 
     task = HiddenField(filters=[lambda task: task if task in set(LinkTask) else LinkTask.sign])
     letter = HiddenField()
@@ -78,6 +81,7 @@ class ResumeForm(CodeForm):
     """A new code for a session that has ended, with the page to return to or the saved form (``kept``)."""
 
     template = "signoffs/sign_resume.html"
+    code_endpoint = "signoffs.link_resume"
 
     next = HiddenField()
     kept = HiddenField()
@@ -142,7 +146,8 @@ _PASSAGE_PATH: Final = re.compile(
 
 def clean_passage_path(path: str | None) -> str:
     """Return *path* if it leads to a passage or the Word upload, and so is a safe redirect, or else ""."""
-    return path if path and _PASSAGE_PATH.fullmatch(path) else ""
+    path = re.sub(rf"[?&]{COMPANY_PARAMETER}=\w+$", "", path or "")  # The redirect is bound again.
+    return path if _PASSAGE_PATH.fullmatch(path) else ""
 
 
 class DraftForm(CodeForm):

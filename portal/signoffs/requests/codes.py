@@ -8,21 +8,23 @@ from __future__ import annotations
 import hmac
 import secrets
 import unicodedata
-from collections.abc import Callable, Mapping
-from datetime import timedelta
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime, timedelta
 from typing import Any, Final, TypeVar
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, Factor, FactorKind, is_mailbox_session
+from portal.core.actor import SIGN_IN_PAGE, Actor, Factor, FactorKind, get_code_request_id, is_mailbox_session
 from portal.core.encryption import get_current_secret
 from portal.core.errors import FieldError, Forbidden, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.identity import rate_limits
 from portal.identity import service as identity
+from portal.identity.login.step_up import SIGN_IN_GRACE
 from portal.members.invitations.joining import join_by_code
 from portal.notifications import mailer, outbox
 from portal.signoffs.requests import case, links
@@ -38,6 +40,8 @@ WRONG_CODE_MESSAGE: Final = msg(
     "The code is incorrect or has expired. Use the latest code or request a new one."
 )
 NO_CODE_MESSAGE: Final = msg("You cannot use an emailed code here. Sign in to continue.")
+_ENTERED_FOR: Final = "entered_for"
+"""In the factor of a reused code, the id of the request for which it was entered, or `SIGN_IN_PAGE`."""
 
 Result = TypeVar("Result")
 _CodeHolder = SignatureRequest | SignOnRequest
@@ -111,13 +115,84 @@ def open_code_session(act: Actor, *, token: str, code: str) -> identity.SessionG
     """
 
     def open_session(session: Session, act: Actor, row: SignatureRequest) -> identity.SessionGrant:
-        person = identity.find_person(session, row.email) or identity.create_person(
-            session, act, email=row.email, name=row.name, language=act.language
-        )
-        return identity.open_session(session, act, person_id=person.id, factors=[_build_factor(act, row)])
+        return _open_session(session, act, row, _build_factor(act, row))
 
     request_id = db.read(links.find_unexpired_request_id, act, token)
     return _use_code(act, request_id, code, open_session)
+
+
+def _open_session(
+    session: Session, act: Actor, row: SignatureRequest, factor: Factor
+) -> identity.SessionGrant:
+    person = identity.find_person(session, row.email) or identity.create_person(
+        session, act, email=row.email, name=row.name, language=act.language
+    )
+    return identity.open_session(session, act, person_id=person.id, factors=[factor])
+
+
+def reuse_code(
+    session: Session, act: Actor, *, token: str, session_tokens: Sequence[str]
+) -> identity.SessionGrant:
+    """Open a session for the link on the strength of the code that `find_recent_code` finds.
+
+    Its factor keeps that code's time, so reuse extends nothing, and names the request through which the code
+    was entered. Raises `NotFound` for an invalid link, and `Forbidden` if there is no such code or the
+    request would not accept one of its own.
+    """
+    row, _stage = _lock_for_code(session, act, links.find_unexpired_request_id(session, act, token))
+    code = find_recent_code(session, act, request_id=row.id, session_tokens=session_tokens)
+    if code is None:
+        raise Forbidden(WRONG_CODE_MESSAGE)
+    detail = {"request": row.id, _ENTERED_FOR: _get_origin(code)}
+    return _open_session(session, act, row, Factor(FactorKind.email_code, code.at, detail))
+
+
+def find_recent_code(
+    session: Session, act: Actor, *, request_id: str, session_tokens: Sequence[str]
+) -> Factor | None:
+    """Return the newest code of the last 15 minutes that proves the address of the request, if any.
+
+    *session_tokens* are one browser's. Only a live code session for another request counts.
+    """
+    row = db.get_row(session, SignatureRequest, request_id)
+    users = (identity.load_session(session, token, act.at, touch=False) for token in session_tokens)
+    found = [user.factors[-1] for user in users if row and user and _proves_address(session, act, user, row)]
+    return max(found, key=lambda factor: factor.at, default=None)
+
+
+def _proves_address(session: Session, act: Actor, user: identity.SessionView, row: SignatureRequest) -> bool:
+    own_id = get_code_request_id(user.factors)
+    if own_id is None or own_id == row.id:
+        return False
+    code = user.factors[-1]
+    if code.kind is not FactorKind.email_code or act.at - code.at > SIGN_IN_GRACE:
+        return False
+    for source_id in {own_id, _get_origin(code)}:
+        if source_id == SIGN_IN_PAGE:
+            address = user.email
+        elif (source := db.get_row(session, SignatureRequest, source_id)) and links.is_current(
+            session, source
+        ):
+            address = source.email
+        else:
+            return False
+        if address.lower() != row.email.lower():  # `address_key` also equates different domains.
+            return False
+    return not _was_replaced_since(session, row, code.at)
+
+
+def _was_replaced_since(session: Session, row: SignatureRequest, at: datetime) -> bool:
+    """Return True if staff have since ended one of the address's requests for the company."""
+    revoked = sa.select(SignatureRequest.id).where(
+        SignatureRequest.email_key == row.email_key,
+        SignatureRequest.member_id == row.member_id,
+        SignatureRequest.revoked_at >= at,
+    )
+    return session.scalar(revoked.limit(1)) is not None
+
+
+def _get_origin(code: Factor) -> str:
+    return code.detail.get(_ENTERED_FOR, code.detail["request"])
 
 
 def renew_code_session(

@@ -103,9 +103,10 @@ def respond_to_link(opened: LinkView, token: str, *, with_code: bool) -> Respons
     if not form.validate_on_submit() or action == "change" or (opened.needs_sign_in and not is_holder):
         return _render_link_page(opened, token, form)
     if not is_holder:
-        if not with_code or action == "resend":
+        if action == "resend":
             return link_auth.send_code(opened, token, form, resent=with_code)
-        if page := link_auth.enter_code(opened, token, form):
+        authenticate = link_auth.enter_code if with_code else link_auth.require_code
+        if page := authenticate(opened, token, form):
             return page
     return _continue(opened.letter_id, form)
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from flask import g, render_template, request, url_for
 from flask import session as cookie
@@ -12,27 +14,33 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor, RequestGrant, get_code_request_id, is_mailbox_session
-from portal.core.errors import FieldError, PortalError
+from portal.core.errors import FieldError, Forbidden, NotFound, PortalError
 from portal.identity import service as identity
 from portal.identity.views.login import start_browser_session
 from portal.identity.views.security import resolve_link_token
+from portal.members import service as members
 from portal.members.invitations.signers import is_supporter
+from portal.members.member_merge import get_company_id
 from portal.signoffs.forms.links import CodeForm
-from portal.signoffs.requests import codes, grants, links, mailbox, scope
+from portal.signoffs.requests import codes, companies, grants, links, mailbox, scope
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.dto import LinkView
+from portal.signoffs.views.base import bp
+from portal.signoffs.views.company_binding import SIGNER_PARAMETER, ask_which_company, find_named_company
 from portal.signoffs.views.unsent_answers import UNSENT_ANSWERS_KEY
 from portal.web import code_sessions
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.web.code_sessions import StoredSession
 from portal.web.context import current_actor, is_polling_request, reset_language
+from portal.web.csrf import has_stale_token
 from portal.web.form_errors import to_form_errors
 from portal.web.forms import SEAT_FIELD
 
 _COOKIE_KEY: Final = "signature_request"
 """The request that an ordinary or mailbox session last used. It selects a role and proves nothing."""
-_SIGNER_PARAMETER: Final = "signer"
-"""The query parameter with which Your letters selects a request. It proves nothing either."""
+_OPENED_KEY: Final = "opened_requests"
+"""The requests that an ordinary session has used, newest first, so that each tab can return to its own."""
+_MAX_OPENED: Final = 10
 
 
 def load_link(token: str) -> LinkView:
@@ -75,7 +83,32 @@ def sign_in_with_code(token: str, code: str, link: LinkView | None = None) -> No
     """
     act = current_actor()
     grant = codes.open_code_session(act, token=token, code=code)
-    link = link or db.read(links.open_link, act, token=token)
+    _start_code_session(grant, token, link or db.read(links.open_link, act, token=token))
+
+
+@bp.app_template_global()
+def has_recent_code(link: LinkView) -> bool:
+    """Return True if this browser has just proved the link's address, so that it needs no code of its own."""
+    if link.needs_sign_in or not code_sessions.has_used_code():
+        return False
+    tokens = code_sessions.list_tokens()
+    return bool(db.read(codes.find_recent_code, current_actor(), request_id=link.id, session_tokens=tokens))
+
+
+def _reuse_code(link: LinkView, token: str) -> bool:
+    """Start a code session with the browser's recent code. Return False if the link needs its own."""
+    if has_stale_token() or not has_recent_code(link):
+        return False
+    with suppress(Forbidden, NotFound):  # Asking for a code then reports the reason.
+        grant = db.run(
+            codes.reuse_code, current_actor(), token=token, session_tokens=code_sessions.list_tokens()
+        )
+        _start_code_session(grant, token, link)
+        return True
+    return False
+
+
+def _start_code_session(grant: identity.SessionGrant, token: str, link: LinkView) -> None:
     stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
     others = [entry for entry in stored if entry.request_id != link.id][: code_sessions.MAX_CODE_SESSIONS - 1]
     unsent = cookie.get(UNSENT_ANSWERS_KEY)
@@ -97,30 +130,52 @@ def activate_stored_session() -> None:
         code_sessions.activate(entry)
 
 
-def find_stored_session() -> StoredSession | None:
-    """Return the browser's code session, live or ended, in whose scope the URL is.
+class _Candidate(NamedTuple):
+    """A request in whose scope the URL is."""
 
-    One person may sign for two companies. The form's own session is preferred, then that of the company and
-    the letter in the URL, then the one that was used last.
+    request_id: str
+    company_id: str
+    letter_id: str
+
+
+def _choose_request(session: Session, candidates: Sequence[_Candidate], letter_id: str | None) -> str | None:
+    """Return the id of the request that the page is for. *candidates* start with the one used last.
+
+    A company that the URL is bound to excludes the others. Then the form's own request is preferred, then
+    that of the company and the letter in the URL. If nothing tells companies apart, the user is asked.
     """
+    named_id, seat_id = find_named_company(session), request.form.get(SEAT_FIELD)
+    member_id = scope.find_member_and_letter(session, request.view_args or {})[0]
+    member_id = member_id and get_company_id(session, member_id)
+    allowed = [candidate for candidate in candidates if named_id in {None, candidate.company_id}]
+    if not allowed:
+        return None
+    best = min(
+        allowed, key=lambda c: (c.request_id != seat_id, c.company_id != member_id, c.letter_id != letter_id)
+    )
+    if best.request_id != seat_id and best.company_id != member_id:
+        ask_which_company({candidate.company_id for candidate in allowed})
+    return best.request_id
+
+
+def find_stored_session() -> StoredSession | None:
+    """Return the browser's code session, live or ended, that the page is for."""
     endpoint, arguments = request.endpoint or "", request.view_args or {}
+    stored = {entry.request_id: entry for entry in code_sessions.list_stored()}
 
     def find(session: Session) -> StoredSession | None:
-        member_id, letter_id = scope.find_member_and_letter(session, arguments)
-        seat_id = request.form.get(SEAT_FIELD)
-        stored.sort(
-            key=lambda e: (e.request_id != seat_id, e.member_id != member_id, e.letter_id != letter_id)
-        )
-        for entry in stored:
+        candidates = []
+        for entry in stored.values():
             is_supporting = is_supporter(session, entry.member_id)
             grant = RequestGrant(
                 entry.request_id, None, entry.campaign_id, entry.letter_id, for_supporter=is_supporting
             )
             if scope.is_in_scope(session, grant, endpoint, arguments):
-                return entry
-        return None
+                company_id = get_company_id(session, entry.member_id)
+                candidates.append(_Candidate(entry.request_id, company_id, entry.letter_id))
+        letter_id = scope.find_member_and_letter(session, arguments)[1]
+        return stored.get(_choose_request(session, candidates, letter_id) or "")
 
-    stored = code_sessions.list_stored()
     return db.fetch(find) if stored else None
 
 
@@ -133,54 +188,85 @@ def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) 
     """
     endpoint, arguments = request.endpoint or "", request.view_args or {}
     code_request_id = get_code_request_id(user.factors)
-    if is_mailbox_session(user.factors) or (code_request_id is None and _SIGNER_PARAMETER in request.args):
+    if is_mailbox_session(user.factors) or (code_request_id is None and SIGNER_PARAMETER in request.args):
         return _choose_role(session, act, user)
-    request_id = code_request_id or cookie.get(_COOKIE_KEY)
-    if code_request_id is None and endpoint.startswith(scope.LINK_ENDPOINT_PREFIX):
-        request_id = links.find_request_id(session, arguments.get("token", ""))
-    if request_id is None:
-        return None
-    role = grants.find_granted_role(
-        session, act, request_id=request_id, user=user, letter_id=_find_shown_letter(session)
-    )
-    if role is not None and scope.is_in_scope(session, role.grant, endpoint, arguments):
-        if code_request_id is None and cookie.get(_COOKIE_KEY) != request_id:
-            cookie[_COOKIE_KEY] = request_id
-        return role
+    for request_id in [code_request_id] if code_request_id else _list_account_requests(session, user):
+        role = grants.find_granted_role(
+            session, act, request_id=request_id, user=user, letter_id=_find_shown_letter(session)
+        )
+        if role is not None and scope.is_in_scope(session, role.grant, endpoint, arguments):
+            _remember_request(user, request_id)
+            return role
     is_own_page = endpoint == "desk.home" or get_endpoint_access(endpoint) not in {None, PUBLIC}
-    if is_own_page and not is_polling_request():
-        cookie.pop(_COOKIE_KEY, None)
+    if is_own_page and _COOKIE_KEY in cookie and not is_polling_request():
+        del cookie[_COOKIE_KEY]
     return None
 
 
-def _choose_role(session: Session, act: Actor, user: identity.SessionView) -> grants.GrantedRole | None:
-    """Return the role, among those that need no link, in whose scope the URL is.
+def _list_account_requests(session: Session, user: identity.SessionView) -> list[str]:
+    """Return the ids of the requests that an ordinary session may use here in place of its seat."""
+    arguments = request.view_args or {}
+    if (request.endpoint or "").startswith(scope.LINK_ENDPOINT_PREFIX):
+        linked_id = links.find_request_id(session, arguments.get("token", ""))
+        return [linked_id] if linked_id else []
+    last = [cookie[_COOKIE_KEY]] if _COOKIE_KEY in cookie else []
+    opened = list(dict.fromkeys([*last, *cookie.get(_OPENED_KEY, ())]))
+    if not opened:
+        return []
+    signed_for = scope.find_member_and_letter(session, arguments)[0] if "signoff_id" in arguments else None
+    company_id = get_company_id(session, signed_for) if signed_for else find_named_company(session)
+    own = [key for key in opened if key == request.form.get(SEAT_FIELD)]
+    if company_id is None:
+        return own or last
+    seat, _count = members.seat_for_session(session, user.person_id, user.seat_id)
+    if seat and seat.member_id == company_id:
+        opened = last  # The seat serves the company, unless its request was in use.
+    return [key for key in own or opened if companies.find_company_id(session, key) == company_id]
 
-    One person may sign for two companies. A request named in the URL excludes the others. Otherwise the
-    form's own is preferred, then that of the company and the letter in the URL, then the one used last.
-    """
+
+def _remember_request(user: identity.SessionView, request_id: str) -> None:
+    is_ordinary = get_code_request_id(user.factors) is None
+    if cookie.get(_COOKIE_KEY) == request_id or not (is_ordinary or is_mailbox_session(user.factors)):
+        return
+    cookie[_COOKIE_KEY] = request_id
+    if is_ordinary:
+        cookie[_OPENED_KEY] = list(dict.fromkeys([request_id, *cookie.get(_OPENED_KEY, ())]))[:_MAX_OPENED]
+
+
+def _choose_role(session: Session, act: Actor, user: identity.SessionView) -> grants.GrantedRole | None:
+    """Return the role, among those that need no link, that the page is for. The URL may name its request."""
     endpoint, arguments = request.endpoint or "", request.view_args or {}
     is_in_case = endpoint in scope.ALLOWED_ENDPOINTS or endpoint.startswith(scope.LINK_ENDPOINT_PREFIX)
     if not is_in_case or endpoint in scope.MAILBOX_ENDPOINTS:
         return None
-    member_id, letter_id = scope.find_member_and_letter(session, arguments)[0], _find_shown_letter(session)
-    campaign_id = scope.find_campaign_id(session, arguments)
-    roles = mailbox.find_roles(session, act, user, campaign_id=campaign_id, letter_id=letter_id)
-    roles.sort(
-        key=lambda role: (
-            role.grant.request_id != request.form.get(SEAT_FIELD),
-            role.member_id != member_id,
-            role.grant.letter_id != letter_id,
-            role.grant.request_id != cookie.get(_COOKIE_KEY),
-        )
-    )
-    for role in roles:
-        is_wanted = request.args.get(_SIGNER_PARAMETER) in {None, role.grant.request_id}
-        if is_wanted and scope.is_in_scope(session, role.grant, endpoint, arguments):
-            if cookie.get(_COOKIE_KEY) != role.grant.request_id:
-                cookie[_COOKIE_KEY] = role.grant.request_id
-            return role
-    return None
+    campaign_id, letter_id = scope.find_campaign_id(session, arguments), _find_shown_letter(session)
+    roles = {
+        role.grant.request_id: role
+        for role in mailbox.find_roles(session, act, user, campaign_id=campaign_id, letter_id=letter_id)
+        if request.args.get(SIGNER_PARAMETER) in {None, role.grant.request_id}
+        and scope.is_in_scope(session, role.grant, endpoint, arguments)
+    }
+    candidates = [_Candidate(key, role.member_id, role.grant.letter_id) for key, role in roles.items()]
+    candidates.sort(key=lambda candidate: candidate.request_id != cookie.get(_COOKIE_KEY))
+    request_id = _choose_request(session, candidates, letter_id)
+    if request_id is None:
+        return None
+    _remember_request(user, request_id)
+    return roles[request_id]
+
+
+def require_code(opened: LinkView, token: str, form: CodeForm) -> ResponseReturnValue | None:
+    """Start a code session with the browser's recent code and return None, or else email a code and ask.
+
+    A form with a stale CSRF token must not act on a recent code, so it is offered to be sent again.
+    """
+    if _reuse_code(opened, token):
+        return None
+    if has_stale_token() and has_recent_code(opened):
+        form.letter.data = opened.letter_id
+        action = url_for(form.code_endpoint, token=token)
+        return render_template("signoffs/sign_continue.html", link=opened, form=form, action=action)
+    return send_code(opened, token, form)
 
 
 def send_code(opened: LinkView, token: str, form: CodeForm, *, resent: bool = False) -> ResponseReturnValue:
@@ -195,6 +281,8 @@ def send_code(opened: LinkView, token: str, form: CodeForm, *, resent: bool = Fa
 
 def enter_code(opened: LinkView, token: str, form: CodeForm) -> ResponseReturnValue | None:
     """Start a code session and return None or, if the code is rejected, return its page with the error."""
+    if "email_code" not in request.form:  # The page that `require_code` shows has no such field.
+        return require_code(opened, token, form)
     try:
         sign_in_with_code(token, form.email_code.data or "", opened)
     except PortalError as error:

@@ -71,7 +71,7 @@ def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[
 @needs_emailed_code
 @with_link
 def link(opened: LinkView, token: str) -> ResponseReturnValue:
-    """Show the letter, or lead to the page in ``next``. Posting checks the answer and emails a code."""
+    """Show the letter, or lead to the page in ``next``. Posting checks the answer and needs a code."""
     if request.method == "GET" and (path := validate_local_path(request.args.get("next"))):
         if link_auth.is_holder(opened) or link_auth.has_own_seat(opened):
             return redirect(path, 303)
@@ -87,7 +87,11 @@ def link(opened: LinkView, token: str) -> ResponseReturnValue:
         if link_auth.is_holder(opened) or link_auth.has_own_seat(opened):
             return _redirect_to_task(opened, LinkTask.view)
         return _render_letter(opened, token, form)
-    return _render_if_unready(opened, token, form) or link_auth.send_code(opened, token, form)
+    return (
+        _render_if_unready(opened, token, form)
+        or link_auth.require_code(opened, token, form)
+        or _continue_signed_in(opened, form)
+    )
 
 
 @public(bp, "/sign/<token>/code", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES + MAX_BYTES)

@@ -15,10 +15,11 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import service
+from portal.signoffs.answers.next_company import find_next_company
 from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS, format_printed_person
 from portal.signoffs.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_actor, current_language
+from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.installation import current_log_key
 from portal.works import service as works
 
@@ -41,6 +42,7 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
     view = db.read(service.get_receipt, act, signoff_id=signoff_id)
     round_ = db.read(service.get_round, act, round_id=view.signoff.round_id)
     proof = db.read(service.get_log_proof_text, act, signoff_id=signoff_id)
+    is_new, token = bool(get_flashed_messages(category_filter=[signoff_id])), get_signed_in_user().token
     return render_template(
         "signoffs/receipt.html",
         receipt=view,
@@ -49,7 +51,8 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
         act=act,
         is_outdated=round_.state != "open"
         and db.fetch(drafting.load_letter, round_.letter_id).revisions[0].id != round_.revision_id,
-        is_new=bool(get_flashed_messages(category_filter=[signoff_id])),
+        is_new=is_new,
+        next_company=db.read(find_next_company, act, token=token, round_=round_) if is_new else None,
         listed=db.fetch(works.count_works_by_consent, view.signoff.submission_id)
         if view.signoff.submission_id
         else {},

@@ -9,7 +9,9 @@ from flask_login import current_user
 from portal import db
 from portal.core.errors import NotFound
 from portal.identity.views.login import render_saved_form
+from portal.members.member_merge import get_company_id
 from portal.signoffs.forms.links import ResumeForm
+from portal.signoffs.requests import companies
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views import link_auth
@@ -20,6 +22,7 @@ from portal.web.access import PUBLIC, get_endpoint_access, public
 from portal.web.context import current_actor
 from portal.web.csrf import needs_emailed_code
 from portal.web.form_recovery import capture_form, get_return_path
+from portal.web.forms import SEAT_FIELD
 from portal.web.hooks import get_hooks
 from portal.web.parameters import validate_local_path
 from portal.web.responses import wants_json
@@ -34,6 +37,9 @@ def offer_new_code() -> ResponseReturnValue | None:
         return None
     if get_hooks().get_token_state(code_sessions.get_active_token() or "") == "superseded":
         return None
+    form_company_id = db.fetch(companies.find_company_id, request.form.get(SEAT_FIELD))
+    if SEAT_FIELD in request.form and form_company_id != db.fetch(get_company_id, ended_session.member_id):
+        return None  # What was entered for one company must not be sent through another's link.
     token, saved = ended_session.link_token, capture_form()
     link_url = url_for("signoffs.link", token=token)
     try:
@@ -46,7 +52,7 @@ def offer_new_code() -> ResponseReturnValue | None:
         return link(token) if saved else redirect(link_url, 303)  # The link has the same form.
     form = ResumeForm(formdata=None, next=get_return_path(), kept=saved.sealed() if saved else "")
     if saved:
-        return link_auth.send_code(link_view, token, form)
+        return link_auth.require_code(link_view, token, form) or render_saved_form(saved)
     return render_template(form.template, link=link_view, token=token, form=form, is_unsent=True)
 
 
@@ -57,8 +63,9 @@ def link_resume(opened: LinkView, token: str) -> ResponseReturnValue:
     """Email or check a code, then return to the page or offer the form that was interrupted."""
     form = ResumeForm()
     if request.form.get("do") == "resend":
-        return link_auth.send_code(opened, token, form)
-    if not link_auth.is_holder(opened) and (page := link_auth.enter_code(opened, token, form)):
+        if page := link_auth.require_code(opened, token, form):
+            return page
+    elif not link_auth.is_holder(opened) and (page := link_auth.enter_code(opened, token, form)):
         return page
     if saved := form.saved:
         return render_saved_form(saved)

@@ -1,0 +1,69 @@
+"""Find the next company for which a signed-in person can answer a letter."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import NamedTuple
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor, get_code_request_id, is_mailbox_session
+from portal.core.errors import NotFound
+from portal.core.permissions import Permission
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from portal.signoffs.dto import RoundView
+from portal.signoffs.requests import mailbox
+
+
+class _WaitingCompany(NamedTuple):
+    """A company that has not answered. The person reaches it through either a request or a seat."""
+
+    member_id: str
+    names: Mapping[str, str]
+    request_id: str | None
+    seat_id: str | None
+
+
+def find_next_company(
+    session: Session, act: Actor, *, token: str, round_: RoundView
+) -> _WaitingCompany | None:
+    """Return another company that awaits this session's answer in the round, if any.
+
+    A session that was opened with a link's code gets None: it must not learn of the address's other requests.
+    """
+    is_link_session = get_code_request_id(act.factors) and not is_mailbox_session(act.factors)
+    if is_link_session or not round_.accepts_answers(act.at):
+        return None
+    for signer, company in _list_companies(session, act, token, round_):
+        if signer.member_id == act.member_id or not signer.may(Permission.signoff_place):
+            continue
+        try:
+            ballot = signoffs.get_ballot(session, signer, round_id=round_.id)
+        except NotFound:  # The company is not on the roll.
+            continue
+        if ballot.has_unsigned_list or not ballot.answered:
+            return company
+    return None
+
+
+def _list_companies(
+    session: Session, act: Actor, token: str, round_: RoundView
+) -> Iterator[tuple[Actor, _WaitingCompany]]:
+    """Yield the session's requests in the order in which they were sent, then an account's seats."""
+    user = identity.load_session(session, token, act.at, touch=False)
+    if user is None:
+        return
+    roles = mailbox.find_roles(session, act, user, campaign_id=round_.campaign_id, letter_id=round_.letter_id)
+    for role in reversed(roles):
+        if role.grant.round_id == round_.id:
+            company = _WaitingCompany(role.member_id, role.member_names, role.grant.request_id, None)
+            yield mailbox.act_as(act, role), company
+    for seat in (
+        () if is_mailbox_session(user.factors) else members.list_person_seats(session, user.person_id)
+    ):
+        if seat.member_id and seat.member_names:
+            signer = replace(act, member_id=seat.member_id, roles=seat.roles, grant=None)
+            yield signer, _WaitingCompany(seat.member_id, seat.member_names, None, seat.id)
