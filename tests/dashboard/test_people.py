@@ -1,18 +1,22 @@
 """Staff manage a company's people on its page."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import lxml.html
 import pytest
 
 from portal import db
+from portal.api.v1 import members as api
 from portal.core.errors import Forbidden, ValidationError
+from portal.core.permissions import Role
 from portal.dashboard.people.listing import list_people
 from portal.members import member_merge
 from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.people import service as people
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
+from portal.privacy.erasure import preview_erasure
 from portal.signoffs.requests import service as requests
 from portal.signoffs.voiding.service import review_approvals
 from tests.signoffs.requests.conftest import draft, vote
@@ -190,3 +194,25 @@ def test_importing_the_export_changes_nothing(app, draft, contacts):
     plan = db.read(members.plan_import, draft.staff, data=data)
     assert not plan.problems
     assert [line.changes for line in plan.lines if line.outcome != "same"] == []
+
+
+def test_colleague_with_only_an_address_can_be_erased(draft):
+    change(draft, people.add_colleague, person=CompanyPerson(RIN.email))
+    administrator = replace(draft.staff, roles=frozenset({Role.administrator}))
+    listed = db.read(list_people, administrator, member_id=draft.member_ids[0])
+    erasure_id = next(entry.erasure_id for entry in listed if entry.is_colleague)
+    preview = db.read(preview_erasure, administrator, person_id=erasure_id)
+    assert preview.person.email == RIN.email
+    assert "Contact details in the member list" in [message.render("en") for message in preview.goes]
+
+
+def test_api_changes_colleagues_only_when_they_are_listed(draft):
+    def put(**fields):
+        body = api.MemberEntry(names={"en": "Acme"}, contact_email=EMAIL, **fields)
+        member = change(
+            draft, api.edit_member, body=body, if_match=SimpleNamespace(require=lambda _old: None)
+        )
+        return [colleague.email for colleague in member.colleagues]
+
+    assert put(colleagues=[{"email": RIN.email}]) == put() == [RIN.email]
+    assert put(colleagues=[]) == []
