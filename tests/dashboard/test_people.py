@@ -14,6 +14,7 @@ from portal.dashboard.people.listing import list_people
 from portal.members import member_merge
 from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
+from portal.members.models import Seat
 from portal.members.people import service as people
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
 from portal.privacy.erasure import preview_erasure
@@ -21,6 +22,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.voiding.service import review_approvals
 from tests.signoffs.requests.conftest import draft, vote
 from tests.signoffs.requests.helpers import EMAIL, client_with, latest_token, send_request, start_code_session
+from tests.signoffs.requests.test_mailbox import update
 from tests.support.sessions import client_for
 
 __all__ = ["draft", "vote"]
@@ -216,3 +218,11 @@ def test_api_changes_colleagues_only_when_they_are_listed(draft):
 
     assert put(colleagues=[{"email": RIN.email}]) == put() == [RIN.email]
     assert put(colleagues=[]) == []
+
+
+def test_status_shows_a_company_left_without_a_signer(app, vote, kana):
+    update(Seat, Seat.member_id == vote.member_ids[0], ended_at=vote.staff.at)
+    client, path = client_for(app, vote.staff.person_id), f"/rounds/{vote.round.id}"
+    assert "No signer" not in client.get(path).text
+    change(vote, people.remove_person, email=EMAIL)
+    assert "No signer" in client.get(path).text
