@@ -1,0 +1,171 @@
+"""A company of three people, a group with one signer, a corrected address, a leaver and a hand-over."""
+
+import csv
+from email import message_from_bytes
+
+import pytest
+
+from tests.journeys.counting import Counts
+from tests.journeys.test_first_week import Contact, import_and_invite
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.scenarios.browser_journey import CODE, PHONE, SIGN_LINK, start
+from tools.datasets import TEST_DATA
+
+__all__ = ["start"]  # fixtures
+
+pytestmark = pytest.mark.browser
+
+COMPANIES = [
+    "Lantern Games LLC",
+    "Northgate Interactive, Inc.",
+    "Kumo Books Inc.",
+    "Otter Films Ltd",
+    "Heron Music Ltd",
+    "Marten Press Ltd",
+]
+MANAGER, DIRECTOR, ASSISTANT = "aiko@lantern.example", "ren@lantern.example", "desk@lantern.example"
+MISTYPED, CORRECTED = "sma@northgate.example", "sam@northgate.example"
+LEAVER, SUCCESSOR = "yui@kumo.example", "taro@kumo.example"
+GROUP_SIGNER = "nora@group.example"
+
+
+def open_company(journey, secretary, company):
+    secretary.open(f"{journey.portal.url}/members")
+    secretary.press(company)
+
+
+def open_link(journey, email, *, checked=False):
+    member = journey.add_user(email, checked=checked, viewport=PHONE)
+    member.link = journey.mail.take(email, SIGN_LINK)[0]
+    member.open(member.link)
+    return member
+
+
+def enter_code(journey, member, button):
+    member.enter_credential("Six-digit code", journey.mail.take(member.email, CODE)[0])
+    member.press(button)
+
+
+def approve(journey, member, company, *, with_code=True):
+    member.fill("Your job title", "Director")
+    journey.choose_naming(member, company)
+    member.press("Approve and sign")
+    if with_code:
+        enter_code(journey, member, "Confirm and sign")
+    member.see("Your answer has been recorded.")
+
+
+def assert_link_has_ended(member):
+    member.open(member.link)
+    assert member.problems.pop().startswith("404 ")
+
+
+def hand_over(journey, company):
+    """The manager hands over to the director, who signs. Return the manager."""
+    assistant = open_link(journey, ASSISTANT, checked=True)
+    assistant.see("Its signer is Aiko Mori")
+    journey.mail.take(DIRECTOR, SIGN_LINK, subject="Copy")
+    manager = open_link(journey, MANAGER, checked=True)
+    manager.press("Ask someone else to sign")
+    enter_code(journey, manager, "Continue")
+    manager.tick(f"Ren Aoki · {DIRECTOR}")
+    manager.press("Send request")
+    approve(journey, open_link(journey, DIRECTOR), company)
+    return manager
+
+
+def correct_address(journey, secretary, company):
+    wrong = open_link(journey, MISTYPED)
+    open_company(journey, secretary, company)
+    secretary.press("Correct details Sam Okafor")
+    secretary.fill("Email address", CORRECTED)
+    secretary.press("Save")
+    assert_link_has_ended(wrong)
+    member = open_link(journey, CORRECTED)
+    approve(journey, member, company)
+    assert member.take_counts() == Counts(3, 2, 1)
+
+
+def replace_leaver(journey, secretary, company):
+    leaver = open_link(journey, LEAVER)
+    leaver.press("View your company’s answer")
+    enter_code(journey, leaver, "Continue")
+    open_company(journey, secretary, company)
+    secretary.press("Remove Yui Ono")
+    secretary.tick("Someone else")
+    secretary.fill("Name", "Taro Ueda")
+    secretary.fill("Email address", SUCCESSOR)
+    secretary.press("Remove person")
+    assert_link_has_ended(leaver)
+    approve(journey, open_link(journey, SUCCESSOR), company)
+
+
+def sign_for_group(journey, companies):
+    member = journey.add_user(GROUP_SIGNER, checked=False, viewport=PHONE)
+    for company in companies:
+        member.open(journey.mail.take(GROUP_SIGNER, SIGN_LINK, subject=company)[0])
+        approve(journey, member, company, with_code=company == companies[0])
+    assert member.take_counts() == Counts(7, 4, 1)
+
+
+def count_emails(journey, email):
+    return sum(
+        email in message_from_bytes(path.read_bytes())["To"] for path in journey.mail.folder.glob("*.eml")
+    )
+
+
+def run_journey(journey, companies):
+    three_people, mistyped, left, *rest = companies
+    group, others = rest[:3], {f"signer{n}@members.example": name for n, name in enumerate(rest[3:])}
+    secretary = journey.set_up()
+    contacts = [
+        Contact(three_people, "Aiko Mori", "Rights Manager", MANAGER),
+        Contact(mistyped, "Sam Okafor", "General Counsel", MISTYPED),
+        Contact(left, "Yui Ono", "Counsel", LEAVER),
+        *(Contact(company, "Nora Lind", "Chief Executive", GROUP_SIGNER) for company in group),
+        *(Contact(company, "Kai Sato", "Counsel", email) for email, company in others.items()),
+    ]
+    import_and_invite(journey, secretary, contacts)
+    open_company(journey, secretary, three_people)
+    for email, name in (DIRECTOR, "Ren Aoki"), (ASSISTANT, ""):
+        secretary.press("Add colleague")
+        secretary.fill("Email address", email)
+        secretary.fill("Name", name)
+        secretary.press("Add colleague")
+    secretary.open(journey.portal.url)
+    journey.start_letter(secretary)
+    for button in "Add all members", "Continue", "Send for signature":
+        secretary.press(button)
+
+    manager = hand_over(journey, three_people)
+    correct_address(journey, secretary, mistyped)
+    replace_leaver(journey, secretary, left)
+    sign_for_group(journey, group)
+    for email, company in others.items():
+        member = open_link(journey, email)
+        approve(journey, member, company)
+        member.page.close()
+
+    text = journey.countersign(secretary)
+    assert [company for company in companies if company not in " ".join(text.split())] == []
+    for email in MANAGER, ASSISTANT, DIRECTOR, CORRECTED, SUCCESSOR, *others:
+        _link, mail = journey.mail.take(email, SIGN_LINK, subject="Issued")
+        assert extract_pdf_text(next(mail.iter_attachments()).get_content()) == text
+    manager.open(manager.link)
+    manager.press("Email me a code")
+    enter_code(journey, manager, "Continue")
+    manager.see("The letter has been issued")
+    assert count_emails(journey, ASSISTANT) == 2
+    assert [count_emails(journey, email) for email in (MISTYPED, LEAVER)] == [2, 3]
+    assert all(count_emails(journey, email) <= 5 for email in others)
+
+
+def test_people_change_while_a_letter_is_out(start):
+    run_journey(start(), [*COMPANIES, "Wren Audio Ltd"])
+
+
+@pytest.mark.soak
+@pytest.mark.shared("catalogue")
+def test_people_change_with_a_real_member_list(start):
+    with (TEST_DATA / "catalogue" / "members.csv").open(encoding="utf-8-sig") as file:
+        run_journey(start(), [row["name_en"] for row in csv.DictReader(file)])
