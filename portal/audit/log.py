@@ -329,7 +329,7 @@ def require_consistent(session: Session, key: LogKey) -> None:
 
 
 def _reject_unfinished_recovery(session: Session, key: LogKey) -> None:
-    if key.series and not key.memory.exists() and not _select_positions(session, LOG_RECOVERED, key.series):
+    if key.series and not key.memory.exists() and not _select_positions(session, key.series, LOG_RECOVERED):
         raise LogInconsistentError(
             msg("The recovery did not finish. Empty the database and run “rensho restore --recover” again.")
         )
@@ -362,7 +362,7 @@ def select_any_entry(kind: str, subject: sa.SQLColumnExpression[str]) -> sa.Exis
 
 def find_entry_position(session: Session, kind: str, subject: str) -> int | None:
     """Return the position of the latest entry of *kind* about *subject*, or None."""
-    return max((row.position for row in _select_positions(session, kind, subject)), default=None)
+    return max((row.position for row in _select_positions(session, subject, kind)), default=None)
 
 
 def find_entry_time(session: Session, kind: str, subject: str) -> datetime | None:
@@ -370,9 +370,9 @@ def find_entry_time(session: Session, kind: str, subject: str) -> datetime | Non
     return session.scalar(sa.select(sa.func.max(LogEntry.at)).filter_by(kind=kind, subject=subject))
 
 
-@db.prepared_query
-def _select_positions(kind: str, subject: str) -> sa.Executable:
-    return sa.select(LogEntry.position).where(LogEntry.kind == kind, LogEntry.subject == subject)
+@db.batched_query("subject")
+def _select_positions(kind: str) -> sa.Select[int, str]:
+    return sa.select(LogEntry.position, LogEntry.subject).where(LogEntry.kind == kind)
 
 
 def find_inclusion_proof(

@@ -89,7 +89,9 @@ def list_declined_members(session: Session, campaign_id: str) -> frozenset[str]:
     """Return the current IDs of the companies that have declined."""
     merged = map_merged_ids(session)
     answers = reversed(
-        session.execute(_select_answers(campaign_id).where(_SIGNOFFS.c.decision != "withdraw")).all()
+        session.execute(
+            _select_answers().where(LETTERS.c.campaign_id == campaign_id, _SIGNOFFS.c.decision != "withdraw")
+        ).all()
     )
     decisions = {merged.get(answer.member_id, answer.member_id): answer.decision for answer in answers}
     return frozenset(key for key, decision in decisions.items() if decision == "decline")
@@ -101,9 +103,9 @@ def _find_decline_time(session: Session, campaign_id: str, member_ids: tuple[str
     return last.at if last and last.decision == "decline" else None
 
 
-@db.cached_query
-def _list_answers(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> Sequence[Any]:
-    return session.execute(_select_answers(campaign_id).where(_SIGNOFFS.c.member_id.in_(member_ids))).all()
+@db.batched_query("campaign_id")
+def _list_answers(member_ids: tuple[str, ...]) -> sa.Select[Any]:
+    return _select_answers().where(_SIGNOFFS.c.member_id.in_(member_ids))
 
 
 @db.cached_query
@@ -113,12 +115,11 @@ def _list_rounds(session: Session, campaign_id: str, member_ids: tuple[str, ...]
     return session.execute(query.select_from(_CASE_ROUNDS).where(LETTERS.c.campaign_id == campaign_id)).all()
 
 
-def _select_answers(campaign_id: str) -> sa.Select[Any, Any, Any]:
-    """Select the case's answers and withdrawals, newest first."""
+def _select_answers() -> sa.Select[Any]:
+    """Select answers and withdrawals with their cases, newest first."""
     return (
-        sa.select(_SIGNOFFS.c.member_id, _SIGNOFFS.c.decision, _SIGNOFFS.c.at)
+        sa.select(_SIGNOFFS.c.member_id, _SIGNOFFS.c.decision, _SIGNOFFS.c.at, LETTERS.c.campaign_id)
         .select_from(_CASE_ROUNDS.join(_SIGNOFFS, _SIGNOFFS.c.round_id == ROUNDS.c.id))
-        .where(LETTERS.c.campaign_id == campaign_id)
         .order_by(_SIGNOFFS.c.at.desc(), _SIGNOFFS.c.id.desc())
     )
 

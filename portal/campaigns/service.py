@@ -344,7 +344,10 @@ def get_campaign(session: Session, act: Actor, campaign_id: str) -> CampaignView
 
 def load_campaign(session: Session, campaign_id: str) -> CampaignView:
     """Return a campaign that is known to exist. The caller must check access."""
-    return _to_campaign_view(session.get_one(Campaign, campaign_id))
+    row = db.get_row(session, Campaign, campaign_id)
+    if row is None:
+        raise NotFound
+    return _to_campaign_view(row)
 
 
 def is_strict(session: Session, campaign_id: str) -> bool:

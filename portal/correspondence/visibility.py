@@ -54,11 +54,15 @@ def may_pursue_case(session: Session, act: Actor, campaign_id: str) -> bool:
 
 def is_delivered(session: Session, issue_id: str) -> bool:
     """Return True if the letter was sent to a recipient, other than as a copy, and that has not failed."""
+    return bool(_query_deliveries(session, issue_id))
+
+
+@db.batched_query("issue_id")
+def _query_deliveries() -> sa.Select[str]:
     was_sent = Delivery.state.in_(
         [DeliveryState.dispatched, DeliveryState.confirmed]
     ) & Delivery.void_reason.is_(None)
-    exists = sa.exists().where(Delivery.issue_id == issue_id, Delivery.is_copy.is_not(True), was_sent)
-    return bool(session.scalar(sa.select(exists)))
+    return sa.select(Delivery.issue_id).where(Delivery.is_copy.is_not(True), was_sent).limit(1)
 
 
 def get_member_access(session: Session, campaign_id: str) -> MemberAccess:

@@ -13,13 +13,20 @@ from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.correspondence.escalation.mandates import list_awaited_members
+from portal.correspondence.escalation.mandates import list_awaited_members, list_requesting_cases
 from portal.drafting import service as drafting
-from portal.letters.signer_summary import SignerSummary, find_letter_withdrawal, find_signer_summary
+from portal.letters.register.queries import load_issues_together
+from portal.letters.signer_summary import (
+    SignerSummary,
+    find_letter_withdrawal,
+    find_readable_edition,
+    find_signer_summary,
+)
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import find_name_to_confirm
 from portal.signoffs.answers.participation import list_own_stages
+from portal.signoffs.requests.case import load_cases_together
 from portal.signoffs.requests.stage import Stage, find_circulation
 from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.works import service as works
@@ -55,19 +62,29 @@ class _Row:
 def list_member_letters(session: Session, act: Actor, signers: Iterable[Actor]) -> list[_Row]:
     """Return the letters of the actor's seat and of the *signers* that it can act as, newest first.
 
-    Where both reach a company's letter, the seat is used if it can sign.
+    Where both reach a company's letter, the seat is used if it can sign. Every lookup for a row is
+    batched by `db.load_together`, so a new one should be a `db.batched_query`.
     """
     by_request = [(signer, signer.grant.campaign_id) for signer in signers if signer.grant]
-    by_seat = [(act, view.id) for view in campaigns.list_campaigns(session, act)] if act.roles else []
+    own_cases = {view.id: view for view in campaigns.list_campaigns(session, act)} if act.roles else {}
+    by_seat = [(act, campaign_id) for campaign_id in own_cases]
     cases = by_seat + by_request if act.may(Permission.signoff_place) else by_request + by_seat
+    campaign_ids = sorted({campaign_id for _reader, campaign_id in cases})
+    load_cases_together(session, own_cases)
+    load_issues_together(session, campaign_ids)
+    asked_for_mandate = {
+        member_id: list_requesting_cases(session, campaign_ids, member_id)
+        for member_id in {reader.member_id or "" for reader, _campaign_id in cases}
+    }
     rows: dict[tuple[str | None, str], _Row] = {}
     for reader, campaign_id in cases:
         stages = list_own_stages(session, reader, campaign_id)
         for stage in stages:
             if (key := (reader.member_id, stage.letter_id)) not in rows:
-                rows[key] = _build_row(session, reader, stage, is_newest=stage is stages[0])
+                asks_mandate = stage is stages[0] and campaign_id in asked_for_mandate[reader.member_id or ""]
+                rows[key] = _build_row(session, reader, stage, asks_mandate=asks_mandate)
         if not stages and reader.grant is None:
-            rows[reader.member_id, campaign_id] = _build_case_row(session, reader, campaign_id)
+            rows[reader.member_id, campaign_id] = _build_case_row(session, reader, own_cases[campaign_id])
     return sorted(rows.values(), key=lambda row: row.started_at, reverse=True)
 
 
@@ -81,9 +98,9 @@ def find_current_stage(session: Session, act: Actor, campaign_id: str) -> Stage 
     return max(stages, key=lambda stage: bool(stage.round and stage.is_open(act.at)), default=None)
 
 
-def _build_case_row(session: Session, act: Actor, campaign_id: str) -> _Row:
+def _build_case_row(session: Session, act: Actor, campaign: campaigns.CampaignView) -> _Row:
     """Return the row for a case in which the company has not been shown a letter."""
-    campaign = campaigns.load_campaign(session, campaign_id)
+    campaign_id = campaign.id
     state = campaigns.get_participant(session, campaign_id, act.member_id or "").state
     page, task = _build_link(act, "campaigns.show", campaign_id=campaign_id), None
     if state in {"invited", "joined"} and campaign.collects_works:
@@ -91,7 +108,7 @@ def _build_case_row(session: Session, act: Actor, campaign_id: str) -> _Row:
     return _Row(campaign.title, _get_company(session, act), campaign.created_at, page, task=task)
 
 
-def _build_row(session: Session, act: Actor, stage: Stage, *, is_newest: bool) -> _Row:
+def _build_row(session: Session, act: Actor, stage: Stage, *, asks_mandate: bool) -> _Row:
     page, company = _build_link(act, "signoffs.letter", letter_id=stage.letter_id), _get_company(session, act)
     if (view := stage.round) is None:
         created_at = drafting.load_letter(session, stage.letter_id).created_at
@@ -103,10 +120,11 @@ def _build_row(session: Session, act: Actor, stage: Stage, *, is_newest: bool) -
     row = _Row(stage.subject, company, view.opened_at, page)
     if view.frozen_at and find_letter_withdrawal(session, view.letter_id, with_reason=False):
         return replace(row, status=msg("The letter has been withdrawn"))
-    if view.frozen_at and (issued := find_signer_summary(session, act, round_=view, for_member=True)):
-        mandate = _find_mandate_task(session, act, stage.campaign_id) if is_newest else None
+    if view.frozen_at and (issued := find_signer_summary(session, act, round_=view, for_member=False)):
+        issued = replace(issued, edition=find_readable_edition(session, act, issued.issue_id))
+        mandate = _find_mandate_task(session, act, stage.campaign_id) if asks_mandate else None
         return _describe_issued(act, replace(row, task=mandate), view, issued)
-    ballot = signoffs.get_ballot(session, act, round_id=view.id)
+    ballot = signoffs.get_own_ballot(session, act, view)
     return replace(
         row, status=_describe_ballot(ballot, act.at), task=_find_signing_task(session, act, stage, ballot)
     )
@@ -156,7 +174,11 @@ def _find_works_task(session: Session, act: Actor, campaign_id: str, *, needs_li
     submission = works.get_latest_submission(session, campaign_id, member_id)
     if submission.state == "returned" if submission else needs_list:
         return _Task(msg("Open works list"), _build_link(act, "works.show", campaign_id=campaign_id))
-    if submission and works.count_open_claims(session, campaign_id, member_id):
+    if (
+        submission
+        and works.may_have_claims(session, campaign_id, member_id)
+        and works.count_open_claims(session, campaign_id, member_id)
+    ):
         return _Task(msg("View ownership claims"), _build_link(act, "works.claims", campaign_id=campaign_id))
     return None
 

@@ -31,8 +31,9 @@ from portal.db.migrations import (
     is_schema_behind,
     run_migrations,
 )
-from portal.db.sessions import ReadOnlySession, cached_query, get_action_time, prime_query
+from portal.db.sessions import ReadOnlySession, cached_query, get_action_time, load_together, prime_query
 from portal.db.statements import (
+    batched_query,
     bulk_copy,
     bulk_insert,
     dialect_insert,
@@ -74,6 +75,7 @@ __all__ = [
     "ReadOnlySession",
     "acquire_advisory_lock",
     "append_only",
+    "batched_query",
     "before_commit",
     "bulk_copy",
     "bulk_insert",
@@ -99,6 +101,7 @@ __all__ = [
     "is_schema_behind",
     "json_field",
     "list_related",
+    "load_together",
     "lock_row",
     "lock_row_readonly",
     "lock_row_shared",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterable
 from datetime import UTC, datetime
 from functools import wraps
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar, cast
@@ -77,6 +77,30 @@ def prime_query(session: Session, query: Callable[..., T], *args: Hashable, resu
     """Cache a *result*, known from another query, for the `cached_query` *query* with positional *args*."""
     if isinstance(session, ReadOnlySession):
         session.answers.setdefault((inspect.unwrap(query), args), result)
+
+
+_PEERS_KEY: Final = "peers"
+_MAX_PEERS: Final = 500
+
+
+def load_together(session: Session, ids: Iterable[str]) -> None:
+    """Declare ids of one kind that a list page is about to look up one by one.
+
+    The first lookup of one of them by `get_row`, `list_related` or a `batched_query` then loads the rows of
+    all, 500 ids to a statement. The results are the same. Does nothing outside a `ReadOnlySession`.
+    """
+    if isinstance(session, ReadOnlySession):
+        peers = session.answers.setdefault(_PEERS_KEY, {})
+        new_ids = [id_ for id_ in dict.fromkeys(ids) if id_ not in peers]
+        for start in range(0, len(new_ids), _MAX_PEERS):
+            group = tuple(new_ids[start : start + _MAX_PEERS])
+            peers.update(dict.fromkeys(group, group))
+
+
+def get_peers(session: Session, id_: Hashable) -> tuple[str, ...]:
+    """Return the ids that are loaded together with *id_*, including it, if any. Internal to `portal.db`."""
+    peers = session.answers.get(_PEERS_KEY, {}) if isinstance(session, ReadOnlySession) else {}
+    return cast("tuple[str, ...]", peers.get(id_, ()))
 
 
 ACTION_TIME_KEY = "action_time"

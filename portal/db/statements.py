@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from functools import cache
@@ -18,7 +19,7 @@ from sqlalchemy.sql.compiler import SQLCompiler
 from sqlalchemy.sql.functions import FunctionElement
 
 from portal.db.columns import Base
-from portal.db.sessions import ReadOnlySession, cached_query, is_sqlite, prime_query
+from portal.db.sessions import ReadOnlySession, cached_query, get_peers, is_sqlite, prime_query
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -91,6 +92,43 @@ def prepared_query(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     return execute
 
 
+def batched_query(key: str) -> Callable[[Callable[..., sa.Select[Any]]], Callable[..., Sequence[Any]]]:
+    """Like `prepared_query`, for the rows with one id in the selected column *key*. See `load_together`.
+
+    The query function takes that id before the builder's own arguments, and the builder leaves the condition
+    out. A LIMIT is dropped when several ids are loaded, so callers must ignore further rows.
+    """
+
+    def decorate(build: Callable[..., sa.Select[Any]]) -> Callable[..., Sequence[Any]]:
+        names = tuple(f"arg_{name}" for name in inspect.signature(build).parameters)
+
+        def build_with_placeholders(is_batch: bool) -> sa.Executable:
+            query = build(*map(sa.bindparam, names))
+            column, wanted = query.selected_columns[key], sa.bindparam("wanted")
+            return query.where(column.in_(wanted)).limit(None) if is_batch else query.where(column == wanted)
+
+        @cached_query
+        def load(session: Session, wanted: str | tuple[str, ...], *args: Any) -> Sequence[Any]:
+            params = {"wanted": wanted, **dict(zip(names, args, strict=True))}
+            shape = (isinstance(wanted, tuple),)
+            return () if () in args else execute_compiled(session, build_with_placeholders, shape, params)
+
+        @cached_query
+        def load_by_id(session: Session, ids: tuple[str, ...], *args: Any) -> Mapping[str, Sequence[Any]]:
+            rows = defaultdict(list)
+            for row in load(session, ids, *args):
+                rows[getattr(row, key)].append(row)
+            return rows
+
+        def execute(session: Session, id_: str, *args: Any) -> Sequence[Any]:
+            peers = get_peers(session, id_)
+            return load_by_id(session, peers, *args).get(id_, ()) if peers else load(session, id_, *args)
+
+        return execute
+
+    return decorate
+
+
 def get_row(session: Session, model: type[M], *key: Any) -> M | None:
     """Return the row of *model* with this primary key as an immutable tuple, or None."""
     return first_or_none(_fetch_by_key(session, model.__table__, key))
@@ -132,7 +170,8 @@ def list_related(
     """
     answers = session.answers if isinstance(session, ReadOnlySession) else {}
     loaded = answers.setdefault((column, where), {})
-    missing: dict[str, list[Any]] = {key: [] for key in keys if key not in loaded}
+    wanted = (id_ for key in keys if key not in loaded for id_ in get_peers(session, key) or (key,))
+    missing: dict[str, list[Any]] = {key: [] for key in wanted if key not in loaded}
     if missing:
         for row in session.scalars(_build_once(_select_related, column, where), {"keys": list(missing)}):
             missing[getattr(row, column.key)].append(row)
@@ -154,7 +193,20 @@ def first_or_none(rows: Sequence[T]) -> T | None:
 
 @cached_query
 def _fetch_by_key(session: Session, table: sa.FromClause, key: tuple[Any, ...]) -> Sequence[Any]:
+    if peers := get_peers(session, key[0]):
+        return _fetch_peers(session, table, peers, key[1:]).get(key[0], ())
     return execute_compiled(session, select_by_primary_key, (table,), primary_key_params(table, key))
+
+
+@cached_query
+def _fetch_peers(
+    session: Session, table: sa.FromClause, ids: tuple[str, ...], rest: tuple[Any, ...]
+) -> Mapping[str, Sequence[Any]]:
+    """Return the rows whose primary key starts with one of *ids* and ends with *rest*, by that id."""
+    first, *others = table.primary_key
+    is_same = (column == part for column, part in zip(others, rest, strict=True))
+    rows = session.execute(table.select().where(first.in_(ids), *is_same))
+    return {getattr(row, first.name): [row] for row in rows}
 
 
 def select_by_primary_key(table: sa.FromClause) -> sa.Select[Any]:

@@ -217,9 +217,9 @@ def count_finished_letters(session: Session, issued_ids: sa.Select[str]) -> dict
     return {row[0]: row[1] for row in session.execute(query)}
 
 
-@db.prepared_query
-def _select_campaign_letters(campaign_id: str) -> sa.Select[Letter]:
-    return sa.select(Letter).where(Letter.campaign_id == campaign_id).order_by(Letter.number.desc())
+@db.batched_query("campaign_id")
+def _select_campaign_letters() -> sa.Select[Letter]:
+    return sa.select(Letter).order_by(Letter.number.desc())
 
 
 def get_letter(session: Session, act: Actor, *, letter_id: str) -> LetterView:
@@ -443,8 +443,8 @@ def _to_summary(letter_id: str, row: Any) -> RevisionSummary:
     )
 
 
-@db.prepared_query
-def _select_summaries(letter_id: str) -> sa.Executable:
+@db.batched_query("letter_id")
+def _select_summaries() -> sa.Select[Any]:
     subject = sa.func.coalesce(Revision.subject, db.json_field(Revision.document, "subject"))
     query = sa.select(
         Revision.id,
@@ -456,9 +456,9 @@ def _select_summaries(letter_id: str) -> sa.Executable:
         Revision.published_at,
         Letter.campaign_id,
         Letter.abandoned_at,
+        Revision.letter_id,
     )
-    query = query.where(Revision.letter_id == letter_id, Letter.id == Revision.letter_id)
-    return query.order_by(Revision.number.desc())
+    return query.where(Letter.id == Revision.letter_id).order_by(Revision.number.desc())
 
 
 def _to_revision_view(row: Revision) -> RevisionView:

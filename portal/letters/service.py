@@ -302,7 +302,7 @@ def list_addressee_edition_readers(session: Session, issue_id: str) -> frozenset
     """Return the ids of the members that may read the addressee edition. Internal to this package."""
     if not members.get_association(session).settings.get("members_get_addressee_edition"):
         return frozenset()
-    record = session.get_one(Issue, issue_id).record
+    record = queries.load_record(session, session.get_one(Issue, issue_id))
     signatories = () if is_statement(record["addressee"]) else record["signatories"]["named"]
     return frozenset(signatory["member"] for signatory in signatories)
 

@@ -72,13 +72,18 @@ def find_signer_summary(
     summary = SignerSummary(row.id, row.reference, row.reserved_at, row.published_at)
     if not for_member:
         return summary
-    readable = (
-        name for name in ("addressee", "public") if service.may_read_edition(session, act, row.id, name)
-    )
     return replace(
         summary,
-        edition=next(readable, None),
+        edition=find_readable_edition(session, act, row.id),
         can_remove_name=act.may(Permission.name_withdraw)
         and supplements.is_named_publicly(session, act, issue_id=row.id),
         rejoin_path=find_rejoin_path(session, round_.letter_id) if act.is_supporter else None,
     )
+
+
+def find_readable_edition(session: Session, act: Actor, issue_id: str) -> str | None:
+    """Return the fullest edition that a company on the roll may read, if any."""
+    readable = (
+        name for name in ("addressee", "public") if service.may_read_edition(session, act, issue_id, name)
+    )
+    return next(readable, None)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -129,6 +129,7 @@ __all__ = [
     "get_deadline_extensions",
     "get_latest_prepared_answer",
     "get_log_proof_text",
+    "get_own_ballot",
     "get_pending_approvals",
     "get_proof_document",
     "get_receipt",
@@ -253,6 +254,14 @@ def get_ballot(session: Session, act: Actor, *, round_id: str) -> MemberBallot:
     return _build_ballot(session, act, get_round(session, act, round_id=round_id))
 
 
+def get_own_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot:
+    """Return `get_ballot` without the tally, the names, earlier rounds and merged entries' sign-offs."""
+    require_permission(act, Permission.round_read)
+    entry, _ = merged_entries.choose_ballot_entry(session, act, view)
+    history = signoff_tally.list_signoff_history(session, view.id, entry.member_id)
+    return _build_own_ballot(session, act, view, to_roll_line(entry), history)
+
+
 def find_letter_ballot(session: Session, act: Actor, *, letter_id: str) -> MemberBallot | None:
     """Return the acting member's view of the letter's latest round whose roll it is on, if any."""
     require_permission(act, Permission.round_read)
@@ -266,23 +275,40 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
     round_id = view.id
     entry, merged_history = merged_entries.choose_ballot_entry(session, act, view)
     history = answer_history.list_round_signoffs(session, view, entry.member_id)
-    current = history[-1] if history and history[-1].vote_choice is not None else None
     names: list[Mapping[str, str]] = []
     at = view.displayed_at(act.at)
     if view.visibility is Visibility.names:
         signoffs = get_narrowed_answers(session, view, at)
         public_ids = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
         names = [line.names for line in get_signed_roll(session, round_id) if line.member_id in public_ids]
+    return replace(
+        _build_own_ballot(session, act, view, to_roll_line(entry), history),
+        acts=merged_history + history,
+        tally=None
+        if view.visibility is Visibility.nothing
+        else signoff_tally.get_tally(session, round_id, at),
+        names=tuple(names),
+        signed_before=answer_history.find_last_approved_revision(
+            session, view.letter_id, entry.member_id, view.number
+        ),
+    )
+
+
+def _build_own_ballot(
+    session: Session, act: Actor, view: RoundView, line: RollLine, history: tuple[SignoffView, ...]
+) -> MemberBallot:
+    current = history[-1] if history and history[-1].vote_choice is not None else None
     return MemberBallot(
         view,
-        to_roll_line(entry),
-        merged_history + history,
+        line,
+        history,
         current,
-        None if view.visibility is Visibility.nothing else signoff_tally.get_tally(session, round_id, at),
-        tuple(names),
-        answer_history.find_last_approved_revision(session, view.letter_id, entry.member_id, view.number),
-        current is not None and _is_stale(session, act, view, current),
-        view.accepts_answers(act.at) and bool(find_unsigned_lists(session, view, history[-1:])),
+        tally=None,
+        names=(),
+        signed_before=None,
+        asked_anew=current is not None and _is_stale(session, act, view, current),
+        has_unsigned_list=view.accepts_answers(act.at)
+        and bool(find_unsigned_lists(session, view, history[-1:])),
     )
 
 

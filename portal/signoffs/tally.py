@@ -55,10 +55,9 @@ def _query_signoffs(round_id: str) -> sa.Select[Signoff]:
     )
 
 
-@db.prepared_query
-def _query_member_signoffs(round_id: str, member_id: str) -> sa.Select[Signoff]:
-    query = sa.select(Signoff).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
-    return query.order_by(Signoff.sequence)
+@db.batched_query("round_id")
+def _query_member_signoffs(member_id: str) -> sa.Select[Signoff]:
+    return sa.select(Signoff).where(Signoff.member_id == member_id).order_by(Signoff.sequence)
 
 
 @db.prepared_query

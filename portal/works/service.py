@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from portal.works.claims.derivation import may_have_claims
 from portal.works.claims.emails import notify_new_claims
 from portal.works.claims.restrictions import (
     Restrictions,
@@ -177,6 +178,7 @@ __all__ = [
     "load_submission_rows",
     "load_submitted_titles",
     "mark_joint",
+    "may_have_claims",
     "merge_restrictions",
     "notify_new_claims",
     "preview_submission_digests",

@@ -15,6 +15,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, step_up_binding
@@ -192,6 +193,13 @@ def request_mandates(session: Session, act: Actor, *, campaign_id: str) -> int:
         log.append(session, act, _REQUESTED, hash_token(campaign_id + member_id), payload)
     emails.notify_mandate_requested(session, act, campaign_id, ids)
     return len(ids)
+
+
+def list_requesting_cases(session: Session, campaign_ids: Collection[str], member_id: str) -> set[str]:
+    """Return those of the cases in which the company was ever asked for a mandate. No access check."""
+    record_ids = list_company_ids(session, member_id)
+    db.load_together(session, (hash_token(case + record) for case in campaign_ids for record in record_ids))
+    return {campaign_id for campaign_id in campaign_ids if _was_asked(session, campaign_id, member_id)}
 
 
 def _was_asked(session: Session, campaign_id: str, member_id: str) -> bool:

@@ -219,8 +219,33 @@ def select_any_sealed_issue(campaign_id: str) -> sa.Exists:
 
 def find_live_issue(session: Session, letter_id: str) -> Issue | None:
     """Return a letter's issue, ignoring those whose number is void. There is at most one."""
-    query = sa.select(Issue).where(Issue.letter_id == letter_id, Issue.state != IssueState.void)
-    return session.scalars(query).one_or_none()
+    return db.first_or_none(db.list_related(session, Issue.letter_id, letter_id, where=_IS_LIVE))
+
+
+def load_issues_together(session: Session, campaign_ids: Sequence[str]) -> None:
+    """Call `db.load_together` for the cases' issues.
+
+    The unpublished ones are a group of their own, because only their records decide who may read them.
+    """
+    rows = list_live_issues(session, *campaign_ids)
+    db.load_together(session, (row.id for row in rows if row.published_at is None))
+    db.load_together(session, (row.id for row in rows))
+    for row in rows:
+        db.prime_query(session, get_issue_by_reference, row.reference, result=row)
+
+
+def load_record(session: Session, issue: Issue) -> Any:
+    """Return the issue's full record, which is not loaded with its row."""
+    return (
+        _query_records(session, issue.id)[0].record
+        if "record" in sa.inspect(issue).unloaded
+        else issue.record
+    )
+
+
+@db.batched_query("id")
+def _query_records() -> sa.Select[Any]:
+    return sa.select(Issue.id, Issue.record)
 
 
 def list_notices(session: Session, issue_id: str) -> Sequence[Notice]:

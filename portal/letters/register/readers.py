@@ -46,5 +46,7 @@ def list_signatory_ids(session: Session, issue: Issue) -> set[str]:
     member_ids: set[str] = set()
     for row in {issue, original, *queries.list_sealed_supplements(session, original)}:
         withdrawn = {signoff.member_id for signoff in tally.list_late_withdrawals(session, row.round_id)}
-        member_ids |= {entry["member"] for entry in list_all_named(row.record)} - withdrawn
+        member_ids |= {
+            entry["member"] for entry in list_all_named(queries.load_record(session, row))
+        } - withdrawn
     return member_ids

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from datetime import datetime
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -16,10 +17,10 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.requests.models import (
     IS_CURRENT,
+    LETTERS,
     SignatureRequest,
     is_for_letter,
     is_only_for_works,
-    select_case_letters,
 )
 from portal.signoffs.requests.stage import (
     Stage,
@@ -48,15 +49,31 @@ def get_case_stages(session: Session, campaign_id: str, member_id: str) -> Mappi
     }
 
 
-@db.prepared_query
-def _query_letters(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
-    letter_ids, request = select_case_letters(campaign_id), SignatureRequest
-    rolls = sa.select(Round.letter_id, RollEntry.member_id, Round.number).join_from(Round, RollEntry)
-    drafts = sa.select(request.letter_id, request.member_id, sa.literal_column("0", sa.Integer))
-    return sa.union_all(
-        rolls.where(Round.letter_id.in_(letter_ids), RollEntry.member_id.in_(member_ids)),
-        drafts.where(request.letter_id.in_(letter_ids), request.member_id.in_(member_ids)),
+@db.batched_query("campaign_id")
+def _query_letters(member_ids: tuple[str, ...]) -> sa.Select[Any]:
+    case, request = LETTERS.c.campaign_id, SignatureRequest
+    rolls = sa.select(case, Round.letter_id, RollEntry.member_id, Round.number).join_from(Round, RollEntry)
+    drafts = sa.select(case, request.letter_id, request.member_id, sa.literal_column("0", sa.Integer))
+    asked = sa.union_all(
+        rolls.where(Round.letter_id == LETTERS.c.id, RollEntry.member_id.in_(member_ids)),
+        drafts.where(request.letter_id == LETTERS.c.id, request.member_id.in_(member_ids)),
     )
+    return sa.select(asked.subquery())
+
+
+def load_cases_together(session: Session, campaign_ids: Collection[str]) -> None:
+    """Call `db.load_together` for the cases, their letters and their rounds."""
+    rows = _query_case_parts(session, tuple(campaign_ids))
+    db.load_together(session, campaign_ids)
+    db.load_together(session, (row.letter_id for row in rows))
+    db.load_together(session, (row.round_id for row in rows if row.round_id))
+
+
+@db.prepared_query
+def _query_case_parts(campaign_ids: tuple[str, ...]) -> sa.Executable:
+    query = sa.select(LETTERS.c.id.label("letter_id"), Round.id.label("round_id"))
+    query = query.outerjoin_from(LETTERS, Round, Round.letter_id == LETTERS.c.id)
+    return query.where(LETTERS.c.campaign_id.in_(campaign_ids))
 
 
 def choose_stage(

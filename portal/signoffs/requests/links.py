@@ -78,9 +78,9 @@ def is_current(session: Session, row: SignatureRequest) -> bool:
     return bool(_query_current(session, row.id)) and not has_left(session, row.member_id)
 
 
-@db.prepared_query
-def _query_current(request_id: str) -> sa.Executable:
-    return sa.select(SignatureRequest.id).where(SignatureRequest.id == request_id, IS_CURRENT)
+@db.batched_query("id")
+def _query_current() -> sa.Select[str]:
+    return sa.select(SignatureRequest.id).where(IS_CURRENT)
 
 
 def has_left(session: Session, member_id: str) -> bool:

@@ -24,6 +24,7 @@ from portal.members.contact_lookup import query_contacts
 from portal.members.invitations.joining import join_by_code
 from portal.members.member_merge import get_company_id
 from portal.signoffs.requests import codes, links
+from portal.signoffs.requests.case import load_cases_together
 from portal.signoffs.requests.grants import GrantedRole, find_granted_role
 from portal.signoffs.requests.models import CASE_ID, SignatureRequest
 from portal.signoffs.requests.stage import get_request_stage
@@ -127,6 +128,9 @@ def find_roles(
     opened with a code is limited to the companies of which the person is a user.
     """
     requests = _list_requests(session, user.email)
+    if campaign_id is None:
+        db.load_together(session, (row.id for row, _case_id in requests))
+        load_cases_together(session, {case_id for _row, case_id in requests})
     revoked = [pair for pair in requests if pair[0].revoked_at and pair[0].revoked_at >= user.created_at]
     granted = (
         find_granted_role(session, act, request_id=row.id, user=user, letter_id=letter_id)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -20,7 +21,7 @@ from portal.members.member_merge import get_company_id
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Round
-from portal.signoffs.requests.models import SignatureRequest, is_for_letter
+from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.frame import (
     get_assurance,
     get_campaign_assurance,
@@ -148,23 +149,27 @@ def build_draft_stage(session: Session, letter: drafting.LetterView) -> Stage:
     )
 
 
-@db.prepared_query
-def _query_latest_round(letter_id: str, member_id: str) -> sa.Executable:
+@db.batched_query("letter_id")
+def _query_latest_round(member_id: str) -> sa.Select[Round, str]:
     query = sa.select(Round, RollEntry.kind).join(RollEntry, RollEntry.round_id == Round.id)
-    query = query.where(Round.letter_id == letter_id, RollEntry.member_id == member_id)
+    query = query.where(RollEntry.member_id == member_id)
     return query.order_by(Round.number.desc()).limit(1)
 
 
 def _is_circulated(session: Session, view: RoundView, member_id: str) -> bool:
     """Return True if a newer revision has been published, or comments requested, since the round opened."""
-    is_requested = sa.exists().where(
-        is_for_letter(view.letter_id),
-        SignatureRequest.member_id == member_id,
-        SignatureRequest.round_id.is_(None),
-        SignatureRequest.revoked_at.is_(None),
-        SignatureRequest.sent_at >= view.opened_at,
+    return view.superseded or any(
+        row.member_id == member_id and row.sent_at >= view.opened_at
+        for row in _query_comment_requests(session, view.letter_id)
     )
-    return view.superseded or bool(session.scalar(sa.select(is_requested)))
+
+
+@db.batched_query("letter_id")
+def _query_comment_requests() -> sa.Select[Any]:
+    """Select the unrevoked requests about a letter's draft, newest first."""
+    row = SignatureRequest
+    query = sa.select(row.letter_id, row.member_id, row.for_works, row.sent_at, row.comments_due)
+    return query.where(row.round_id.is_(None), row.revoked_at.is_(None)).order_by(row.sent_at.desc())
 
 
 @dataclass(frozen=True)
@@ -176,12 +181,6 @@ class Circulation:
 
 def find_circulation(session: Session, letter_id: str, *, since: datetime) -> Circulation | None:
     """Return the letter's latest request for comments from *since* on. The caller checks access."""
-    query = sa.select(SignatureRequest.comments_due).where(
-        SignatureRequest.letter_id == letter_id,
-        SignatureRequest.round_id.is_(None),
-        SignatureRequest.revoked_at.is_(None),
-        ~SignatureRequest.for_works,
-        SignatureRequest.sent_at >= since,
-    )
-    row = session.execute(query.order_by(SignatureRequest.sent_at.desc()).limit(1)).first()
+    rows = _query_comment_requests(session, letter_id)
+    row = next((row for row in rows if not row.for_works and row.sent_at >= since), None)
     return None if row is None else Circulation(row.comments_due)

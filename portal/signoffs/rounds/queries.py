@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -49,9 +50,9 @@ def list_round_rows(session: Session, letter_id: str) -> Sequence[Round]:
     return _query_rounds(session, letter_id)
 
 
-@db.prepared_query
-def _query_rounds(letter_id: str) -> sa.Select[Round]:
-    return sa.select(Round).where(Round.letter_id == letter_id).order_by(Round.number.desc())
+@db.batched_query("letter_id")
+def _query_rounds() -> sa.Select[Round]:
+    return sa.select(Round).order_by(Round.number.desc())
 
 
 def build_round_view(session: Session, row: Round, *, reader: str | None = None) -> RoundView:
@@ -66,15 +67,9 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
         status = drafting.load_revision_status(session, row.letter_id, amendments[-1].revision_id)
     revision = status.revision
     mentioned = list_named_members(row.rule)
-    names: dict[str, Mapping[str, str] | None] = dict(
-        session.execute(
-            sa.select(RollEntry.member_id, RollEntry.names).where(
-                RollEntry.round_id == row.id, RollEntry.member_id.in_(mentioned)
-            )
-        ).all()
-        if mentioned
-        else ()
-    )
+    names: dict[str, Mapping[str, str] | None] = {
+        entry.member_id: entry.names for entry in _query_names(session, row.id, tuple(sorted(mentioned)))
+    }
     if reader is not None:
         names = {
             member_id: member_names if member_id == reader else None
@@ -115,14 +110,18 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
     )
 
 
+@db.batched_query("round_id")
+def _query_names(member_ids: tuple[str, ...]) -> sa.Select[Any]:
+    query = sa.select(RollEntry.round_id, RollEntry.member_id, RollEntry.names)
+    return query.where(RollEntry.member_id.in_(member_ids))
+
+
 def get_countersigning(session: Session, row: Round) -> CountersigningView | None:
     """Return a round's countersigning state, or None if it has not been carried."""
-    countersigning = None if row.state is RoundState.open else session.get(Countersigning, row.id)
+    countersigning = None if row.state is RoundState.open else db.get_row(session, Countersigning, row.id)
     if countersigning is None:
         return None
-    signatures = session.scalars(
-        sa.select(Countersignature).where(Countersignature.round_id == row.id).order_by(Countersignature.id)
-    )
+    signatures = db.list_related(session, Countersignature.round_id, row.id)
     return CountersigningView(
         countersigning.state,
         countersigning.quorum_lost,
@@ -200,10 +199,10 @@ def list_amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...
     )
 
 
-@db.prepared_query
-def _query_amendments(round_id: str) -> sa.Executable:
+@db.batched_query("round_id")
+def _query_amendments() -> sa.Select[Amendment, str]:
     query = sa.select(Amendment, Correction.reason).join(Correction, Correction.id == Amendment.correction_id)
-    return query.where(Amendment.round_id == round_id).order_by(Amendment.number)
+    return query.order_by(Amendment.number)
 
 
 def get_revision_by_digest(session: Session, letter_id: str, digest: str) -> drafting.RevisionSummary:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -51,7 +52,7 @@ def get_signed_roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
     return apply_signed_names(session, round_id, get_roll(session, round_id))
 
 
-@db.prepared_query
-def _query_signed_names(round_id: str) -> sa.Executable:
-    query = sa.select(SignedName.member_id, SignedName.spelling).where(SignedName.round_id == round_id)
+@db.batched_query("round_id")
+def _query_signed_names() -> sa.Select[Any]:
+    query = sa.select(SignedName.round_id, SignedName.member_id, SignedName.spelling)
     return query.order_by(SignedName.number)

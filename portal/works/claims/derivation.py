@@ -107,6 +107,17 @@ def select_overlapping_submissions(campaign_id: str) -> sa.Select[str, str]:
     return _select_current(campaign_id, sa.exists().where(WorkKey.submission_id == Submission.id))
 
 
+def may_have_claims(session: Session, campaign_id: str, member_id: str) -> bool:
+    """Return False if none of the member's submissions in the campaign has a shared key."""
+    return bool(_query_overlapping(session, campaign_id, member_id))
+
+
+@db.batched_query("campaign_id")
+def _query_overlapping(member_id: str) -> sa.Select[str]:
+    has_shared_key = sa.exists().where(WorkKey.submission_id == Submission.id)
+    return sa.select(Submission.campaign_id).where(Submission.member_id == member_id, has_shared_key)
+
+
 @db.prepared_query
 def _shared_rows_query(submission_ids: tuple[str, ...]) -> sa.Executable:
     in_submissions = WorkKey.submission_id.in_(submission_ids)

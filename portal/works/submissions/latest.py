@@ -45,19 +45,19 @@ def select_latest_submission(campaign_id: str, member_id: sa.ColumnElement[str])
 
 def select_submissions_with_state(campaign_id: str) -> sa.Select[Submission, ListState]:
     """Select the campaign's submissions, each with its list's state (None if the list is gone)."""
+    return _select_with_state().where(Submission.campaign_id == campaign_id)
+
+
+def _select_with_state() -> sa.Select[Submission, ListState]:
     same_list = (WorksList.campaign_id == Submission.campaign_id) & (
         WorksList.member_id == Submission.member_id
     )
-    return (
-        sa.select(Submission, WorksList.state)
-        .outerjoin(WorksList, same_list)
-        .where(Submission.campaign_id == campaign_id)
-    )
+    return sa.select(Submission, WorksList.state).outerjoin(WorksList, same_list)
 
 
-@db.prepared_query
-def _latest_submission_query(campaign_id: str, member_id: str) -> sa.Executable:
-    query = select_submissions_with_state(campaign_id).where(Submission.member_id == member_id)
+@db.batched_query("campaign_id")
+def _latest_submission_query(member_id: str) -> sa.Select[Submission, ListState]:
+    query = _select_with_state().where(Submission.member_id == member_id)
     return query.order_by(Submission.number.desc()).limit(1)
 
 
@@ -100,10 +100,6 @@ def _campaign_submissions_query(campaign_id: str) -> sa.Executable:
     return select_submissions_with_state(campaign_id).order_by(Submission.number)
 
 
-@db.prepared_query
-def _member_submissions_query(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
-    return (
-        select_submissions_with_state(campaign_id)
-        .where(Submission.member_id.in_(member_ids))
-        .order_by(Submission.number)
-    )
+@db.batched_query("campaign_id")
+def _member_submissions_query(member_ids: tuple[str, ...]) -> sa.Select[Submission, ListState]:
+    return _select_with_state().where(Submission.member_id.in_(member_ids)).order_by(Submission.number)
