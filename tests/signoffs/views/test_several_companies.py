@@ -1,6 +1,7 @@
 """One person who acts for several companies: one code for all links, and tabs that keep their company."""
 
 from datetime import UTC, datetime, timedelta
+from urllib.parse import parse_qs, urlsplit
 
 import pytest
 import sqlalchemy as sa
@@ -10,6 +11,7 @@ from portal.core.actor import system_actor
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
 from portal.members import service as members
+from portal.members.invitations.signers import Invitee
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
@@ -19,6 +21,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.web import code_sessions
 from tests.letters.register.issued import issue_open_vote
 from tests.signoffs.requests.helpers import configure, open_vote, read_secret
+from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views.browsing import Page, sign
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import EMAIL, get_answer, read_secrets
@@ -27,6 +30,7 @@ from tests.support.sessions import client_for, ensure_authenticator, restore_ste
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 pytestmark = pytest.mark.integration
 RECEIPT, ASKS_CODE, WHICH = "Your answer has been recorded.", "Check your email", "Which company"
+CASE_PATHS = ("/rounds/", "/campaigns/", "/drafts/", "/revisions/")
 
 
 class Group:
@@ -336,3 +340,36 @@ def test_each_company_gets_its_own_email_with_its_name_in_the_subject(group):
     for name, context in zip(group.names, contexts, strict=True):
         subject, _body = render_email("signoffs/request", "en", context | {"path": "/"}, mailer.get_mailer())
         assert subject.endswith(f" – {name}")
+
+
+def test_every_link_in_a_case_stays_with_its_company(group):
+    group.sign_in()
+    group.open(0).press("Comment on the letter")
+    waiting, seen = [group.open(0)], set()
+    while waiting:
+        for href in waiting.pop().html.xpath("//main//a/@href | //nav//a/@href"):
+            target = urlsplit(href)
+            if not target.path.startswith(CASE_PATHS) or "preview" in href or target.path in seen:
+                continue
+            seen.add(target.path)
+            assert parse_qs(target.query)["acting_for"] == [group.member_ids[0]], href
+            response = group.client.get(href, follow_redirects=True)
+            if response.mimetype == "text/html":
+                waiting.append(page := Page(group.client, response))
+                assert group.names[0] in page.text, href
+    assert len(seen) > 5
+
+
+def test_comment_on_a_draft_needs_no_second_code_and_names_its_company(group):
+    scenario = group.site.scenario
+    sign(group.open(0))
+    scenario.campaign_id, scenario.letter_id = db.run(
+        create_test_campaign, scenario.staff, member_ids=scenario.member_ids
+    )
+    scenario.publish()
+    invitees = [Invitee(group.member_ids[1], "Aoki Ren", EMAIL, "en", "")]
+    db.run(requests.request_comments, scenario.staff, letter_id=scenario.letter_id, invitees=invitees)
+    page = group.get(read_secret("signoffs/request")["path"])
+    assert (group.names[1] in page.text, "We will email a code" in page.text) == (True, False)
+    passage = page.press("Add comment", comment="Please add a date.")
+    assert (group.names[1] in passage.text, "Please add a date." in passage.text) == (True, True)
