@@ -17,19 +17,17 @@ from flask import Flask
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
-from portal import db
-from portal.campaigns.member_emails import configure_link_holders
+from portal import db, hooks
 from portal.config import ROOT
 from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.letters.preflight.mandates import configure_mandate_query
-from portal.letters.register.readers import configure_delivery_check
-from portal.members.seats.service import configure_request_revocation
+from portal.letters.installation import Installation
 from portal.models import load_models
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
-from portal.signoffs.rounds.preflight import configure_preflight
+from portal.signoffs.rounds import preflight
+from tests.letters.world import copy_app_keys, open_test_installation
 from tests.support.column_limits import add_column_limits
 from tests.support.network import no_network  # noqa: F401 - autouse: blocks network access
 from tests.support.programs import POSTGRES, postgres_program
@@ -136,19 +134,37 @@ def default_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     mailer.configure_mailer(before)
 
 
-@pytest.fixture(autouse=True, scope="module")
-def reset_application_hooks() -> Iterator[None]:
-    """Remove the mailer and hooks that an application installed, so that they do not affect the next module.
+@pytest.fixture(scope="session")
+def default_installation(tmp_path_factory: pytest.TempPathFactory) -> Installation:
+    """Return the installation that the preflight uses in a test without an application."""
+    return open_test_installation(tmp_path_factory.mktemp("installation"))
 
-    Its mailer would sign the next database's log with the application's key when it sends a receipt.
+
+@pytest.fixture(autouse=True, scope="module")
+def reset_application_hooks(default_installation: Installation) -> Iterator[None]:
+    """Start each module with the portal's callbacks, and without the mailer of an earlier application.
+
+    That mailer would sign the next database's log with the application's key when it sends a receipt.
     """
+    hooks.install_preflight(default_installation)
+    hooks.install_link_holders()
+    hooks.install_withheld_search()
     yield
     mailer.configure_mailer(None)
-    configure_preflight(None)
-    configure_mandate_query(None)
-    configure_link_holders(None)
-    configure_delivery_check(None)
-    configure_request_revocation(None)
+
+
+@pytest.fixture(autouse=True)
+def restore_preflight() -> Iterator[None]:
+    """Undo a test's change to the preflight, the only callback that is bound to an installation."""
+    before = preflight._preflight  # A module-scoped portal may have set its own.
+    yield
+    preflight.configure_preflight(before)
+
+
+@pytest.fixture
+def assurance() -> str:
+    """Return the level of the shared scenario. Its `STRICT` and `BOTH_LEVELS` marks override this."""
+    return "standard"
 
 
 @pytest.fixture(scope="session")
@@ -321,7 +337,6 @@ ON_POSTGRES = pytest.mark.parametrize(
 def app(tmp_path: Path, database: db.Database) -> Iterator[Flask]:
     """Yield the application on a new database of each kind in turn."""
     from tests.application.small_app import small_app
-    from tests.letters.world import copy_app_keys
 
     copy_app_keys(tmp_path)
     with small_app(tmp_path, database) as application:

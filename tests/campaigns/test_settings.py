@@ -11,14 +11,12 @@ from portal.api.v1 import campaigns as campaigns_api
 from portal.api.v1 import works as works_api
 from portal.campaigns import service
 from portal.core.errors import Conflict, ValidationError
-from portal.hooks import install_preflight
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.preview import RoundTerms, preview_round
 from portal.works.lists.service import open_list_for_editing
 from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.campaigns.own_letter import start_own_letter
 from tests.campaigns.test_service import create_actors
-from tests.letters.world import open_test_installation
 from tests.signoffs.scenario import DEADLINE, build_scenario
 
 DETAILS = {"title": {"en": "Duty"}, "addressee": {"names": {"en": "Ministry"}}, "summary": {}}
@@ -110,8 +108,7 @@ def test_unprintable_or_oversized_recipient_lists_are_rejected(sqlite_database):
         assert message in str(problem.sentence)
 
 
-def test_member_among_recipients_is_reported_before_vote(sqlite_database, tmp_path):
-    install_preflight(open_test_installation(tmp_path))
+def test_member_among_recipients_is_reported_before_vote(sqlite_database):
     scenario = build_scenario()
     start_own_letter(scenario, "de", {"names": {"en": "Ministry"}, "cc": ["Company 1, Inc."]})
     preview = db.read(

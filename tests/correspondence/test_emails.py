@@ -15,7 +15,6 @@ from portal.correspondence.escalation import mandates
 from portal.correspondence.service import Assessment, MemberAccess
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
-from portal.hooks import install_link_holders
 from portal.jobs.registry import JobRegistry, Lane
 from portal.letters import service as letters
 from portal.notifications import mailer
@@ -23,7 +22,7 @@ from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.world import open_test_installation
-from tests.signoffs.requests.helpers import EMAIL, configure, send_request
+from tests.signoffs.requests.helpers import EMAIL, send_request
 from tests.signoffs.scenario import AT
 
 SIGNATORIES = [f"Company {number}, Inc." for number in range(3)]
@@ -102,8 +101,6 @@ def test_current_signer_gets_personal_links_and_staff_hear_of_inquiries_and_mand
     database, make_scenario, tmp_path
 ):
     scenario = make_scenario(6, officers=1)
-    configure(assurance="standard")
-    install_link_holders()
     issued = IssuedLetterFixture(scenario, open_test_installation(tmp_path / "installation"))
     send_request(scenario, "former@company.example")
     send_request(scenario)
@@ -127,8 +124,8 @@ def test_current_signer_gets_personal_links_and_staff_hear_of_inquiries_and_mand
     assert take_emails(issued, "mandate_request") == []
     assert "An enquiry from Company 0" in take_emails(issued, "inquiry")[0][2]
     for given, verb in ((True, "granted"), (False, "revoked")):
-        run_in_case(issued, mandates.set_mandate, issued.member(0), given=given)
-        assert f"Company 0, Inc. has {verb}" in take_emails(issued, "mandate")[0][2]
+        run_in_case(issued, mandates.set_mandate, issued.member(2), given=given)
+        assert f"Company 2, Inc. has {verb}" in take_emails(issued, "mandate")[0][2]
 
 
 @pytest.mark.integration

@@ -28,7 +28,7 @@ from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_open_vote
 from tests.letters.register.test_signers_after_issue import list_recipients, sign_follow_up
 from tests.sending.sign_on_visitor import Visitor
-from tests.signoffs.requests.helpers import client_with, configure, start_code_session
+from tests.signoffs.requests.helpers import client_with, start_code_session
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.support.queued_mail import list_mail
 from tests.support.scenario_snapshots import run_or_restore
@@ -44,8 +44,7 @@ def issued(app, make_scenario):
 
 
 def _issue(app, scenario):
-    configure(assurance="standard")
-    scenario.open("2", deadline=scenario.staff.at + timedelta(days=3))
+    scenario.open("2", deadline=scenario.staff.at + timedelta(days=3), requests=False)
     return issue_open_vote(app, scenario)
 
 
@@ -152,7 +151,6 @@ def test_round_without_a_signature_cannot_be_added_and_lapses_without_email(issu
 @pytest.mark.integration
 def test_company_that_declined_in_an_earlier_round_is_not_suggested(app, make_scenario):
     scenario = make_scenario(4, officers=1, at=start_of_minute())
-    configure(assurance="standard")
     scenario.open("2", deadline=scenario.staff.at + timedelta(days=3))
     scenario.sign(3, "decline", reason="We are in talks.")
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text follows.")

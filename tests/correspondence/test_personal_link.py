@@ -42,8 +42,7 @@ class Dispute:
 
     def __init__(self, app, scenario):
         self.app, self.scenario, self.url = app, scenario, f"/campaigns/{scenario.campaign_id}"
-        configure(assurance="standard")
-        scenario.open("2", deadline=scenario.staff.at + timedelta(days=3))
+        scenario.open("2", deadline=scenario.staff.at + timedelta(days=3), requests=False)
         self.tokens = {
             "other": send_request(scenario, "other@company.example", 1),
             "declined": send_request(scenario, "no@company.example", 3),

@@ -43,7 +43,6 @@ from portal.signoffs.voiding.service import void_approval
 from tests.application.small_app import client_of, small_app, submit
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.register.test_readers import list_mail
-from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 from tests.support.disclosure import Campaign
 
@@ -259,7 +258,6 @@ def test_earlier_message_with_a_removed_name_does_not_prevent_changing_the_signe
 ):
     with small_app(tmp_path, database) as app:
         scenario = make_scenario(6, officers=1)
-        configure(assurance="standard")
         issued = IssuedLetterFixture(scenario, app.extensions["rensho-house"])
         member_id = scenario.member_ids[0]
         ask = partial(

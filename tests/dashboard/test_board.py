@@ -34,11 +34,11 @@ DAY = timedelta(days=1)
 class Voting:
     """A campaign with a vote in progress, and a staff client."""
 
-    def __init__(self, app, count):
+    def __init__(self, app, count, **options):
         self.scenario = build_scenario(count, at=NOW - 3 * DAY)
         self.scenario.submissions.clear()
         self.scenario.staff = self.scenario.at(self.scenario.staff, NOW - 2 * DAY)
-        self.scenario.open("2/3", deadline=NOW + 4 * DAY)
+        self.scenario.open("2/3", deadline=NOW + 4 * DAY, **options)
         self.client = client_for(app, self.scenario.staff.person_id)
         self.path = f"/campaigns/{self.scenario.campaign_id}/board"
 
@@ -85,7 +85,7 @@ def test_board_shows_each_members_progress_steps(voting):
 
 def test_last_contact_is_the_later_of_email_and_member_action(voting):
     scenario = voting.scenario
-    assert [contact.code for contact in voting.contacts()] == ["signoffs/opened"] * 3
+    assert [contact.code for contact in voting.contacts()] == ["signoffs/request"] * 3
     scenario.sign(0, at=NOW - DAY)  # the receipt has the same timestamp
     db.run(
         reminders.send_manual_reminder_batch,
@@ -94,7 +94,7 @@ def test_last_contact_is_the_later_of_email_and_member_action(voting):
         member_ids=scenario.member_ids[1:2],
     )
     contacts = voting.contacts()
-    assert [contact.code for contact in contacts] == ["approved", "signoffs/reminder", "signoffs/opened"]
+    assert [contact.code for contact in contacts] == ["approved", "signoffs/reminder", "signoffs/request"]
     assert [len(contact.reminders) for contact in contacts] == [0, 1, 0]
     assert "1 reminder" in voting.text()
 
@@ -166,7 +166,7 @@ def test_board_csv_export_applies_the_current_filter(voting):
         )
     )
     assert [row["name_en"] for row in rows] == ["Company 1, Inc.", "Company 2, Inc."]
-    assert {row["last_contact"] for row in rows} == {"signoffs/opened"}
+    assert {row["last_contact"] for row in rows} == {"signoffs/request"}
     assert len(voting.client.get(f"{voting.path}.csv").data.splitlines()) == 4
 
 
@@ -221,7 +221,8 @@ def test_row_button_reminds_users_with_accounts_or_says_why_not(voting):
     assert [len(contact.reminders) for contact in voting.contacts()] == [0, 1, 0]
 
 
-def test_invitee_without_an_account_is_shown_with_the_state_of_the_invitation(voting):
+def test_invitee_without_an_account_is_shown_with_the_state_of_the_invitation(app):
+    voting = Voting(app, 3, requests=False)
     scenario, email = voting.scenario, "new@company-2.example"
     member_id = scenario.member_ids[2]
     execute(sa.update(Seat).where(Seat.member_id == member_id).values(ended_at=NOW))

@@ -75,7 +75,6 @@ class Case:
 def case(app, make_scenario):
     scenario = make_scenario(3, officers=2, at=start_of_minute())
     scenario.submissions.clear()
-    configure(assurance="standard")
     return Case(app, scenario)
 
 

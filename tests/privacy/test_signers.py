@@ -22,7 +22,6 @@ from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import (
     EMAIL,
     anonymous_actor,
-    configure,
     latest_token,
     open_vote,
     send_request,
@@ -92,7 +91,6 @@ def test_signer_of_an_unsent_letter_is_found_and_erased(app, make_scenario):
 @pytest.mark.integration
 def test_request_for_comments_is_exported_and_erased(app, make_scenario):
     draft = make_scenario(2, at=anonymous_actor().at)
-    configure(assurance="standard")
     signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
     db.run(sending.circulate_letter, draft.staff, letter_id=draft.letter_id, signers=signers)
     start_code_session(latest_token())

@@ -7,11 +7,11 @@ from tests.signoffs.scenario import build_scenario
 
 
 @pytest.fixture
-def make_scenario(monkeypatch):
+def make_scenario(monkeypatch, assurance):
     """Return a factory that builds a `SignoffScenario` in the current database."""
 
     def make(count=3, **kw):
-        scenario = build_scenario(count, **kw)
+        scenario = build_scenario(count, assurance=assurance, **kw)
         monkeypatch.setattr(
             works,
             "get_latest_submission",

@@ -1,9 +1,14 @@
-"""Build a test campaign with members, users and a composed letter through the service functions."""
+"""Build a test campaign with members, users and a composed letter through the service functions.
+
+Like a new installation, it is at Standard assurance and sends each company's signer a signature request.
+"""
 
 import re
 from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime, timedelta
 from types import SimpleNamespace
+
+import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
@@ -18,11 +23,13 @@ from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.members.invitations.signers import Invitee
 from portal.signoffs import service as signoffs
 from portal.signoffs import supporters
 from portal.signoffs.consents import Naming
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.requests.service import request_signatures
 from tests.conftest import make_actor
 from tests.support.db_snapshots import fill_or_restore
 
@@ -35,6 +42,11 @@ LATER = (date.fromisoformat(DUE) + timedelta(weeks=4)).isoformat()
 STAFF = (Role.case_manager, Role.counsel, Role.auditor, Role.administrator)
 CATEGORIES = ("animation", "music", "games")
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
+
+STRICT = pytest.mark.parametrize("assurance", ["strict"])
+"""Marks a test whose `make_scenario` fixture builds an association at Strict assurance."""
+BOTH_LEVELS = pytest.mark.parametrize("assurance", ["standard", "strict"])
+"""Marks a test that runs once at each assurance level."""
 
 
 @dataclass
@@ -50,15 +62,29 @@ class SignoffScenario:
     submissions: dict[str, SimpleNamespace] = field(default_factory=dict)
     round: object = None
 
-    def open(self, rule="2/3", **kw):
-        self.round = db.run(
-            signoffs.open_round,
-            self.staff,
-            letter_id=self.letter_id,
-            rule=rule,
-            **{"deadline": DEADLINE, **kw},
-        )
+    def open(self, rule="2/3", *, requests=True, **kw):
+        """Open a round and send each signatory on its roll a signature request.
+
+        Without *requests*, nobody is named as a signer, and the companies' users are notified instead.
+        """
+
+        def open_round(session, act):
+            terms = {"deadline": DEADLINE, "notify": not requests, **kw}
+            view = signoffs.open_round(session, act, letter_id=self.letter_id, rule=rule, **terms)
+            if requests:
+                request_signatures(session, act, round_id=view.id, invitees=self._list_signers(session, view))
+            return view
+
+        self.round = db.run(open_round, self.staff)
         return self.round
+
+    def _list_signers(self, session, view):
+        roll = {line.member_id for line in signoffs.get_roll(session, view.id)}
+        person_ids = {key: act.person_id for key, act in self.signatories.items() if key in roll}
+        people = identity.get_people(session, person_ids.values())
+        return [
+            Invitee(key, people[id_].name, people[id_].email, "en", "") for key, id_ in person_ids.items()
+        ]
 
     def shown(self, member_id):
         """Return the digests that the member's signing page would display."""
@@ -175,12 +201,13 @@ def start_of_minute():
     return datetime.now(UTC).replace(second=0, microsecond=0)
 
 
-def build_scenario(count=3, officers=2, at=AT):
+def build_scenario(count=3, officers=2, at=AT, assurance="standard"):
     """Build an association, *count* members with a signatory each, their campaign and revision 1."""
-    return fill_or_restore(("signoffs", count, officers, at), lambda: _build_scenario(count, officers, at))
+    options = count, officers, at, assurance
+    return fill_or_restore(("signoffs", *options), lambda: _build_scenario(*options))
 
 
-def _build_scenario(count, officers, at):
+def _build_scenario(count, officers, at, assurance):
     system = system_actor(at)
 
     def person(session, act, name):
@@ -196,6 +223,7 @@ def _build_scenario(count, officers, at):
             code="FCA",
             address={"en": ["1 Example Street"], "ja": ["東京都架空区一丁目"]},
             contact="office@fca.example",
+            settings={"assurance": assurance},
         )
         staff = person(session, act, "事務 局子")
         members.add_seat(session, act, person_id=staff.id, member_id=None, roles=STAFF)

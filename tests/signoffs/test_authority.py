@@ -16,7 +16,7 @@ from portal.signoffs import service as signoffs
 from tests.conftest import make_actor
 from tests.members.conftest import PDF as DOCUMENT
 from tests.members.conftest import STORE, make_basis
-from tests.signoffs.scenario import AT
+from tests.signoffs.scenario import AT, BOTH_LEVELS, STRICT
 from tests.support.scenarios.races import run_concurrently
 
 
@@ -109,6 +109,7 @@ def _seat_id(scenario):
         )
 
 
+@BOTH_LEVELS
 def test_withdrawn_authority_cannot_sign_or_withdraw(voting):
     """The request's roles were read before the withdrawal, so the transaction must check again."""
     withdraw(voting, get_current_claim(voting))
@@ -118,6 +119,7 @@ def test_withdrawn_authority_cannot_sign_or_withdraw(voting):
 
 
 @pytest.mark.both_databases
+@BOTH_LEVELS
 def test_expired_authority_cannot_sign(voting):
     end = AT + timedelta(days=2)
     renew_authority(voting, make_manager(voting), valid_until=end)
@@ -126,6 +128,7 @@ def test_expired_authority_cannot_sign(voting):
         voting.sign(0, "decline", reason="x", at=end + timedelta(seconds=1))
 
 
+@STRICT
 def test_signatory_cannot_sign_after_changing_verified_name(voting):
     from portal.identity import service as identity
 
@@ -135,6 +138,7 @@ def test_signatory_cannot_sign_after_changing_verified_name(voting):
         voting.sign(0)
 
 
+@BOTH_LEVELS
 def test_officer_without_authority_cannot_countersign(voting):
     voting.carry(0, 1)
     (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), voting.staff)

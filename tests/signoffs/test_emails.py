@@ -11,15 +11,16 @@ from portal.core.errors import ValidationError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
-from portal.notifications import delivery
+from portal.notifications import delivery, mailer
+from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
 from tests.signoffs.scenario import DEADLINE
 from tests.support.scenarios.corrections import amend, submit_objection
 
 MAIL = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
 TEMPLATES = {
-    "opened", "receipt", "reserved", "answered", "countersign", "complete", "quorum_lost", "cancelled",
-    "lapsed", "lapsed_staff", "refused", "sent_back", "correction", "corrected", "objected",
+    "opened", "request", "receipt", "reserved", "answered", "countersign", "complete", "quorum_lost",
+    "cancelled", "lapsed", "lapsed_staff", "refused", "sent_back", "correction", "corrected", "objected",
 }  # fmt: skip
 
 
@@ -55,7 +56,7 @@ def trigger_all_emails(scenario):
     db.run(
         signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A <mistake>\nin two lines."
     )
-    scenario.open("unanimity")
+    scenario.open("unanimity", requests=False)
     signoffs.close_due_rounds(scenario.at(scenario.staff, DEADLINE))
     scenario.open("1/3")
     scenario.carry(0)
@@ -67,17 +68,20 @@ def trigger_all_emails(scenario):
     )
 
 
+def list_signoff_emails():
+    """Return the template of each queued sign-off email, and its context with any personal link."""
+    query = sa.select(Message.template, Message.context, Message.secret)
+    with db.get_database().readers() as session:
+        rows = session.execute(query.where(Message.template.startswith("signoffs/"))).all()
+    decrypt = mailer.get_mailer().decrypt
+    return [(template, context | (decrypt(secret) if secret else {})) for template, context, secret in rows]
+
+
 def test_signoff_emails_render_in_both_languages(scenario):
     trigger_all_emails(scenario)
-    with db.get_database().readers() as session:
-        table = db.Base.metadata.tables["message"]
-        rows = session.execute(sa.select(table.c.template, table.c.context, table.c.recipient)).all()
-    assert {
-        template.removeprefix("signoffs/") for template, _, _ in rows if template.startswith("signoffs/")
-    } == TEMPLATES
-    for template, context, _ in rows:
-        if not template.startswith("signoffs/"):
-            continue
+    emails = list_signoff_emails()
+    assert {template.removeprefix("signoffs/") for template, _ in emails} == TEMPLATES
+    for template, context in emails:
         for language in ("en", "ja"):
             subject, text = delivery.render_email(template, language, context, MAIL)
             assert "Fable Video 2" in subject
@@ -89,12 +93,7 @@ def test_signoff_emails_render_in_both_languages(scenario):
 
 def test_signoff_emails_name_no_other_member(scenario):
     trigger_all_emails(scenario)
-    with db.get_database().readers() as session:
-        table = db.Base.metadata.tables["message"]
-        rows = session.execute(sa.select(table.c.template, table.c.context)).all()
-    for template, context in rows:
-        if not template.startswith("signoffs/"):
-            continue
+    for template, context in list_signoff_emails():
         _, text = delivery.render_email(template, "ja", context, MAIL)
         named = [n for n in range(3) if f"株式会社第{n}社" in text]
         assert len(named) <= 1

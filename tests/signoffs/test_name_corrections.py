@@ -23,7 +23,7 @@ from portal.signoffs.rounds.roll import digest_roll
 from tests.faults.clients import hidden_fields
 from tests.signoffs.answers.test_preparation import add_colleague, set_two_person_rule
 from tests.signoffs.requests.helpers import configure
-from tests.signoffs.scenario import CONSENTS
+from tests.signoffs.scenario import CONSENTS, STRICT
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import (
     EMAIL,
@@ -199,7 +199,6 @@ def test_signed_in_user_confirms_after_approval(site):
 
 
 def test_renamed_signer_can_sign_at_standard(scenario):
-    configure(assurance="standard")
     scenario.open()
     rename_signer(scenario, 0, "Samuel Reed")
     assert scenario.sign(0).signoff.answered_by == "Samuel Reed"
@@ -207,12 +206,13 @@ def test_renamed_signer_can_sign_at_standard(scenario):
 
 
 @pytest.mark.parametrize("when", ["at strict", "before raising", "after lowering"])
+@STRICT
 def test_staff_are_asked_to_verify_a_renamed_signer_for_a_strict_letter(scenario, when):
     if when == "before raising":
         configure(assurance="standard")
         rename_signer(scenario, 0, "Samuel Reed")
         configure(assurance="strict")
-    scenario.open()
+    scenario.open(requests=False)  # At Strict, a signer with an unverified name cannot be asked.
     if when == "after lowering":
         configure(assurance="standard")
     rename_signer(scenario, 0, "Samuel Reed")
@@ -346,7 +346,7 @@ def test_colleague_sends_the_name_to_the_signer_under_the_two_person_rule(site):
     assert site.client(clerk).get(path).status_code == 403
     set_two_person_rule(scenario)
     assert "A colleague must check" in site.get(site.member(0), path)
-    assert "Check name" in site.get(clerk, f"/rounds/{view.id}/sign")
+    assert path in site.get(clerk, f"/rounds/{view.id}/sign")
     fields = hidden_fields(site.get(clerk, path))
     site.client(clerk).post(path, data=fields)
     assert get_printed_name(scenario) == OLD

@@ -18,14 +18,12 @@ from portal.signoffs.models import Decision, Signoff
 from portal.signoffs.preconditions import SubmissionRef
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.schedule.entries import list_entries, require_entries_seen
-from tests.signoffs.requests.helpers import configure
 
 SIGNER = {"name": "Camille Roux", "title": {"en": "Director"}}
 
 
 @pytest.fixture
 def scenario(scenario):
-    configure(assurance="standard")
     options = LetterOptions(signatories=SignatoryStyle.signers)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
     scenario.open()

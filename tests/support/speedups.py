@@ -38,6 +38,7 @@ from portal.identity.people import passwords
 from portal.letters.seal import signer
 from portal.letters.seal.signer import Sealer
 from portal.letters.verification.verifier import verify_bytes
+from portal.lib import mentions
 from portal.lib.pdf.text import font_files
 from portal.web import assets
 from portal.web.layout import TRANSLATIONS
@@ -234,7 +235,14 @@ def lazy_static_files() -> Iterator[None]:
 def cached_text_analysis() -> Iterator[None]:
     """Analyse each text once. Hundreds of tests check the same example letter."""
     find_signatories = lru_cache(256)(signatory_checks.find_typed_signatories)
+    iter_keys = mentions._iter_keys
+    list_keys = lru_cache(4096)(lambda text, keys: tuple(iter_keys(text, keys)))
+
+    def iter_cached_keys(text: str, keys: list[str]) -> Iterator[tuple[int, int, str]]:
+        return iter(list_keys(text, tuple(keys))) if len(keys) <= 100 else iter_keys(text, keys)
+
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(mentions, "_iter_keys", iter_cached_keys)
         patch.setattr(readiness_context, "extract_quantities", cache(readiness_context.extract_quantities))
         patch.setattr(
             signatory_checks, "find_typed_signatories", lambda sections: [*find_signatories(tuple(sections))]

@@ -21,6 +21,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
+from tests.signoffs.scenario import BOTH_LEVELS, STRICT
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.round_progress import OUTSIDER, send_for_signature
 
@@ -48,6 +49,7 @@ def sign_and_issue(scenario, installation, act=None):
     )
 
 
+@BOTH_LEVELS
 def test_last_countersignature_issues_once_and_advances_the_campaign_stage(scenario, installation):
     scenario.open(officers_needed=2)
     scenario.carry()
@@ -125,6 +127,7 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_same_person", [False, True])
+@STRICT
 def test_certificate_shows_security_level_late_additions_and_sender_overlap(
     scenario, installation, is_same_person
 ):

@@ -19,7 +19,6 @@ from portal.signoffs.consents import Naming
 from portal.works import service as works
 from portal.works.claim_rules import ClaimAnswer
 from tests.application.small_app import small_app
-from tests.signoffs.requests.helpers import configure
 from tests.support.disclosure import Campaign
 
 
@@ -89,7 +88,6 @@ def test_records_have_no_private_key_that_an_older_worker_would_publish():
 
 @pytest.mark.integration
 def test_follow_up_cannot_name_a_supporter_that_the_first_letter_withholds(campaign):
-    configure(assurance="standard")
     campaign.vote()
     campaign.scenario.support("Tidewater Guild", naming=Naming.unnamed)
     text = document_from_json(campaign.issue().editions[0].projection)

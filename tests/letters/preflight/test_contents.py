@@ -132,7 +132,7 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
 
 
 def test_closing_keeps_title_matches_and_warns_of_each_disputed_entry(installation, tmp_path):
-    scenario = make_scenario(2)
+    scenario = make_scenario(3)  # One company stays silent, so that staff must close the round.
     for index in range(2):
         submit(scenario, index, *make_works("Contested", url="https://films.example/1"), *make_works("Home"))
     open_round(scenario)

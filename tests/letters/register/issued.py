@@ -43,7 +43,7 @@ class Issued:
     def send_supplement(self):
         scenario = self.scenario
         scenario.letter_id = self.run(supplements.start_supplement)
-        scenario.open("1", deadline=scenario.staff.at + timedelta(days=3))
+        scenario.open("1", deadline=scenario.staff.at + timedelta(days=3), requests=False)
         return send_request(scenario, SILENT, 2)
 
 

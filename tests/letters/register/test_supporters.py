@@ -129,7 +129,6 @@ def test_certificate_and_receipt_say_how_a_supporter_signed(signed):
 @pytest.mark.integration
 def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_scenario):
     scenario, installation = make_scenario(at=start_of_minute()), app.extensions["rensho-house"]
-    configure(assurance="standard")
     options = campaigns.LetterOptions(locations=True)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
     scenario.open("no minimum", deadline=scenario.staff.at + timedelta(days=3), only=())

@@ -149,7 +149,7 @@ def test_leaving_campaign_and_opening_round_lock_same_campaign_row(scenario, mon
         "lock_campaign",
         lambda s, campaign_id: (locked_ids.append(campaign_id), lock_campaign(s, campaign_id)),
     )
-    scenario.open()
+    scenario.open(requests=False)  # Sending requests takes the lock too.
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
     manager = replace(
         scenario.signatories[scenario.member_ids[0]], roles=frozenset({Role.signatory, Role.manager})

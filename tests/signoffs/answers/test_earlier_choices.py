@@ -13,7 +13,6 @@ from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.consents import Naming
 from portal.signoffs.models import Signoff
 from portal.signoffs.voiding.service import void_approval
-from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT, CONSENTS, make_answer
 
 pytestmark = pytest.mark.both_databases
@@ -22,7 +21,6 @@ UNNAMED = CONSENTS | {"naming": "unnamed", "listing": "withheld"}
 
 @pytest.fixture
 def scenario(scenario):
-    configure(assurance="standard")
     scenario.open()
     return scenario
 

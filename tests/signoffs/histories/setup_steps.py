@@ -108,8 +108,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
             self.model.two_people = True
             db.run(enable_two_person_rule, system_actor(self.model.now))
         self.has_link, self.supporter_ids = has_link, set()
-        if has_link:
-            configure(assurance="standard")
+        configure(assurance="standard" if has_link else "strict")
 
     def advance(self) -> None:
         """Take the next step on the happy path. Rules call this instead of doing nothing."""

@@ -35,9 +35,10 @@ def configure(**settings):
 
 
 def open_vote(scenario, assurance="standard"):
+    """Open a round in which the test sends the requests itself."""
     configure(assurance=assurance)
     scenario.staff = scenario.at(scenario.staff, datetime.now(UTC))
-    scenario.open(deadline=datetime.now(UTC) + timedelta(days=3))
+    scenario.open(deadline=datetime.now(UTC) + timedelta(days=3), requests=False)
     return scenario
 
 

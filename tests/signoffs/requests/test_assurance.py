@@ -41,6 +41,7 @@ def find_proof(app, scenario, permission=Permission.signoff_place, minutes=1, pa
 
 
 def test_assurance_defaults_to_strict(app, draft):
+    configure(assurance=None)  # As in an installation that never chose a level.
     draft.open(deadline=anonymous_actor(days=3).at)
     assert "assurance" not in draft.round.frame
     assert get_assurance(draft.round.frame) is Assurance.strict

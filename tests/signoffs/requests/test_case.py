@@ -42,7 +42,7 @@ def issued(app, make_scenario):
 
 def open_supplement(issued):
     issued.scenario.letter_id = issued.run(supplements.start_supplement)
-    issued.scenario.open("1", deadline=issued.scenario.staff.at + timedelta(days=3))
+    issued.scenario.open("1", deadline=issued.scenario.staff.at + timedelta(days=3), requests=False)
 
 
 def ask_late(issued, email=SILENT):

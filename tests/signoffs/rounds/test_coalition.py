@@ -13,6 +13,7 @@ from portal.signoffs.rounds.coalition import (
     render_coalition_paragraph,
     resolve_coalition,
 )
+from portal.works.fields.work import WorkRow
 from tests.signoffs.scenario import CONSENTS
 
 NAMES = {
@@ -127,15 +128,11 @@ def test_coalition_paragraph_omits_unlistable_work():
 @pytest.fixture
 def voting(scenario, monkeypatch):
     """Make members 0 and 1 the brief's examples, each with one work, and add an unknown name."""
-    from types import SimpleNamespace
-
     from portal.drafting import service as drafting
     from portal.works import service as works
 
     rows = {
-        scenario.submissions[member].id: [
-            SimpleNamespace(title=f"Work {n}", title_ja=f"作品{n}", title_en="")
-        ]
+        scenario.submissions[member].id: [WorkRow(title=f"Work {n}", title_ja=f"作品{n}")]
         for n, member in enumerate(scenario.member_ids[:2])
     }
     monkeypatch.setattr(works, "load_submission_rows", lambda _session, submission: rows.get(submission, ()))

@@ -24,9 +24,10 @@ from portal.signoffs.models import Countersigning, RoundState
 from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.receipts.document import verify_receipt
 from tests.conftest import make_actor
-from tests.signoffs.scenario import AT, DEADLINE, DUE, LATER, make_submission
+from tests.signoffs.scenario import AT, BOTH_LEVELS, DEADLINE, DUE, LATER, make_submission
 
 
+@BOTH_LEVELS
 def test_round_is_opened_signed_closed_countersigned_and_frozen(scenario):
     scenario.open("2/3", officers_needed=2)
     assert scenario.round.state is RoundState.open
@@ -58,6 +59,7 @@ def test_round_is_opened_signed_closed_countersigned_and_frozen(scenario):
     assert scenario.freeze() == frozen  # Idempotent.
 
 
+@BOTH_LEVELS
 def test_only_latest_answer_of_company_counts(scenario):
     scenario.open("unanimity")
     scenario.sign(0, "decline", reason="No.")
@@ -115,6 +117,7 @@ def test_returned_works_list_is_not_bound_to_signoff(scenario):
     assert scenario.sign(0).signoff.submission_digest is None
 
 
+@BOTH_LEVELS
 def test_new_revision_cancels_open_vote(scenario):
     scenario.open()
     scenario.sign(0)
@@ -160,6 +163,7 @@ def test_vote_cannot_open_while_another_is_open_or_carried(scenario):
         scenario.open()
 
 
+@BOTH_LEVELS
 def test_round_carries_or_lapses_at_deadline_according_to_quorum(scenario):
     scenario.open("2/3")
     scenario.sign(0)
@@ -213,6 +217,7 @@ def test_cancelling_vote_needs_reason_and_blocks_further_actions(scenario):
 # --- Withdrawal ---
 
 
+@BOTH_LEVELS
 def test_answer_can_be_withdrawn_and_given_again_while_vote_is_open(scenario):
     scenario.open("2/3")
     scenario.sign(0)
@@ -227,6 +232,7 @@ def test_answer_can_be_withdrawn_and_given_again_while_vote_is_open(scenario):
 
 
 @pytest.mark.parametrize("countersigned", [False, True])
+@BOTH_LEVELS
 def test_withdrawal_that_breaks_quorum_returns_letter_to_drafting(scenario, countersigned):
     scenario.open("2/3")
     scenario.carry(0, 1)
@@ -373,6 +379,7 @@ def test_incomplete_answer_is_rejected_and_not_stored(scenario, decision, kw, wh
     )
 
 
+@BOTH_LEVELS
 def test_signing_needs_signatory_on_roll_with_recent_step_up(scenario):
     scenario.open()
     member = scenario.member_ids[0]
@@ -507,6 +514,7 @@ def test_officer_returns_letter_to_drafting_with_reason(scenario):
     scenario.open()
 
 
+@BOTH_LEVELS
 def test_countersigning_needs_carried_round_current_digest_and_missing_signature(scenario):
     scenario.open()
     with pytest.raises(Conflict, match="has not been approved"):
@@ -563,6 +571,7 @@ def test_countersignatures_cannot_be_deleted(scenario):
 
 
 @pytest.mark.asvs("15.3.1")
+@BOTH_LEVELS
 def test_receipt_verifies_records_evidence_and_omits_other_members(scenario):
     scenario.open()
     scenario.sign(1)
@@ -606,6 +615,7 @@ def test_signoff_log_entry_omits_member_and_decision(scenario):
         assert "decline" not in logged
 
 
+@BOTH_LEVELS
 def test_each_round_event_queues_expected_emails(scenario):
     scenario.open()
     scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
@@ -614,7 +624,8 @@ def test_each_round_event_queues_expected_emails(scenario):
     with db.get_database().readers() as session:
         rows = session.execute(sa.text("SELECT template FROM message")).scalars().all()
     for template, count in [
-        ("signoffs/opened", 3),
+        ("signoffs/request", 3),
+        ("signoffs/opened", 0),
         ("signoffs/receipt", 3),
         ("signoffs/reserved", 1),
         ("signoffs/carried", 0),

@@ -71,7 +71,7 @@ def test_round_does_not_auto_close_while_reservation_holds_approval(scenario):
 
 
 def test_round_without_signature_requests_does_not_auto_close(scenario):
-    scenario.open("2/3")
+    scenario.open("2/3", requests=False)
     for member in range(3):
         scenario.sign(member)
     assert run_worker(scenario) == "open"

@@ -22,6 +22,7 @@ from portal.signoffs.rounds import reminders
 from tests.signoffs.rounds.test_extension import extend, publish_new_revision
 from tests.signoffs.scenario import AT, DEADLINE
 from tests.signoffs.test_emails import MAIL
+from tests.support.queued_mail import list_mail
 from tests.support.scenarios.races import run_concurrently
 from tests.support.tiers import PATIENCE
 
@@ -81,10 +82,8 @@ def get_history(scenario):
 
 
 def list_reminder_emails():
-    with db.get_database().readers() as session:
-        table = db.Base.metadata.tables["message"]
-        query = sa.select(table.c.recipient, table.c.context).where(table.c.template == "signoffs/reminder")
-        return session.execute(query.order_by(table.c.id)).all()
+    """Return the recipient and context of each signature request that was sent as a reminder."""
+    return [(to, context) for to, context in list_mail("signoffs/request") if context["reminder"]]
 
 
 def set_choices(scenario, **choices):
@@ -287,10 +286,10 @@ def test_reminder_goes_to_managers_if_company_has_no_signer(scenario):
             members.end_seat(session, act, seat_id=seat.id)
 
     db.run(change_seats, system_actor(AT))
-    scenario.open()
+    scenario.open(requests=False)
     result = remind(scenario)
     assert (result.sent, result.alone) == (2, 1)
-    (first, first_context), (second, second_context) = list_reminder_emails()
+    (first, first_context), (second, second_context) = list_mail("signoffs/reminder")
     assert {first, second} >= {"manager1@example.example"}
     for context in (first_context, second_context):
         for language, due_label in (("en", "Answer due: Sat"), ("ja", "ご回答期限：")):

@@ -13,6 +13,7 @@ from portal.rehearsal.scenario import PASSWORD
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import close_due_rounds
 from tests.faults.clients import hidden_fields
+from tests.signoffs.scenario import STRICT
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import (
     EMAIL,
@@ -23,7 +24,7 @@ from tests.support.scenarios.link_signer import (
     request_signer,
     round_id,
 )
-from tests.support.scenarios.voting_site import SIGN, open_vote
+from tests.support.scenarios.voting_site import SIGN, open_vote_by_form
 
 __all__ = ["round_id"]  # fixtures
 
@@ -142,7 +143,7 @@ def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
         ),
         site.scenario.staff,
     )
-    signer = request_signer(site, open_vote(site))
+    signer = request_signer(site, open_vote_by_form(site))
     page = signer.client.get(signer.path).text
     assert page.index("<ins>Newcomer</ins>") < page.index("Full letter")
     comments = signer.confirm(signer.start(task="comment"))
@@ -151,8 +152,9 @@ def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
 
 
 @pytest.mark.integration
+@STRICT
 def test_link_at_strict_leads_to_account_setup_instead_of_code(site):
-    signer = request_signer(site, open_vote(site))
+    signer = request_signer(site, open_vote_by_form(site))
     page = signer.client.get(signer.path).text
     assert "Set up your account" in page
     assert "Approve and sign" not in page

@@ -21,10 +21,9 @@ from portal.members import service as members
 from portal.ops.backup.file_refs import list_required_digests
 from portal.signoffs.answers.entry import build_entry, describe_signer
 from portal.signoffs.rounds import freezing
-from tests.signoffs.requests.helpers import configure
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import get_answer, read_defaults, request_signer
-from tests.support.scenarios.voting_site import open_vote
+from tests.support.scenarios.voting_site import open_vote_by_form
 
 site = voting_site.site  # the fixture
 SIGNERS = {"presentation": {"signatories": "signers"}}
@@ -47,8 +46,7 @@ def open_round_with_style(site, style):
         options=options,
         order_rule="gojuon",
     )
-    configure(assurance="standard")
-    return open_vote(site)
+    return open_vote_by_form(site)
 
 
 def load_member(site, n=0):

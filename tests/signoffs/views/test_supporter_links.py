@@ -32,7 +32,6 @@ def open_round(scenario):
 
 @pytest.fixture
 def supporter(site):
-    configure(assurance="standard")
     scenario = site.scenario
     open_round(scenario)
     scenario.sign(0)

@@ -11,8 +11,8 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
 from portal.works import service as works
-from tests.signoffs.scenario import DUE, EXAMPLE, LATER
-from tests.support.scenarios.voting_site import SIGN, open_vote, site
+from tests.signoffs.scenario import BOTH_LEVELS, DUE, EXAMPLE, LATER
+from tests.support.scenarios.voting_site import SIGN, open_vote, open_vote_by_form, site
 from tests.support.sessions import ensure_authenticator, restore_step_up
 
 __all__ = ["site"]  # fixtures
@@ -43,6 +43,7 @@ def test_open_vote_page_warns_of_unresolved_ownership_claims(site, monkeypatch):
 
 
 @pytest.mark.integration
+@BOTH_LEVELS
 def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     scenario, staff = site.scenario, site.scenario.staff
     response = site.post(staff, f"/campaigns/{scenario.campaign_id}/letters/new", text=EXAMPLE)
@@ -51,7 +52,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     site.post(staff, f"/drafts/{draft_id}/publish", note="First.", kind="material")
     assert "Not published" not in site.get(staff, f"/campaigns/{scenario.campaign_id}/letters")
     scenario.letter_id = draft_id
-    round_id = open_vote(site)
+    round_id = open_vote_by_form(site)
     assert "Quorum not met" in site.get(staff, f"/rounds/{round_id}")
     page = site.get(site.member(0), f"/rounds/{round_id}/sign")
     assert "株式会社第0社" in page

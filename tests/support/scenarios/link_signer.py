@@ -8,8 +8,6 @@ import sqlalchemy as sa
 from flask_login import login_user
 
 from portal import db, hooks
-from portal.core.actor import system_actor
-from portal.members import service as members
 from portal.notifications import mailer
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
@@ -75,19 +73,8 @@ def request_signer(site, round_id):
 def round_id(site, monkeypatch):
     """Open a vote at Standard assurance in which the first member is only invited and has no works."""
     monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # Undo the scenario's stub.
-    system = system_actor(site.scenario.staff.at)
-    association = db.read(lambda session, _act: members.get_association(session), system)
-    db.run(
-        members.set_association,
-        system,
-        names=association.names,
-        code=association.code,
-        address=association.address,
-        contact=association.contact,
-        choices={"assurance": "standard"},
-    )
     deadline = site.scenario.staff.at + timedelta(days=20)
-    vote_id = site.scenario.open(deadline=deadline, visibility=Visibility.names).id
+    vote_id = site.scenario.open(deadline=deadline, visibility=Visibility.names, requests=False).id
     set_invited(site)
     return vote_id
 

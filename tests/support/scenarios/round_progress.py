@@ -4,7 +4,6 @@ from datetime import timedelta
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import progress
@@ -16,8 +15,7 @@ OUTSIDER = "counsel@company-2.example"
 
 def send_for_signature(scenario, rule="2/3"):
     """Open a round at Standard assurance, and ask a person without an account to sign for member 2."""
-    db.run(members.update_association_settings, scenario.staff, choices={"assurance": "standard"}, shown="")
-    scenario.open(rule, deadline=scenario.staff.at + timedelta(days=14))
+    scenario.open(rule, deadline=scenario.staff.at + timedelta(days=14), requests=False)
     db.run(
         requests.request_signature,
         scenario.staff,

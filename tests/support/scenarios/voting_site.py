@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from portal.signoffs.service import Visibility
 from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
 from tests.signoffs.scenario import start_of_minute
@@ -61,7 +62,15 @@ def read_preview_digests(page):
     return {name: re.search(rf'name="{name}" type="hidden" value="([^"]*)"', page).group(1) for name in names}
 
 
-def open_vote(site, **data):
+def open_vote(site, visibility="nothing", **options):
+    """Open a round that ends in 20 days, and return its ID. See `SignoffScenario.open` for *options*."""
+    deadline = datetime.now(UTC) + timedelta(days=20)
+    terms = {"deadline": deadline, "visibility": Visibility(visibility), "include_invited": True}
+    return site.scenario.open(**terms, **options).id
+
+
+def open_vote_by_form(site, **data):
+    """Open a round with the "Open a vote" form, which names no new signers."""
     deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
     path = f"/drafts/{site.scenario.letter_id}/rounds/new"
     fields = {
