@@ -92,19 +92,22 @@ def prepared_query(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     return execute
 
 
-def batched_query(key: str) -> Callable[[Callable[..., sa.Select[Any]]], Callable[..., Sequence[Any]]]:
+def batched_query(
+    key: str,
+) -> Callable[[Callable[..., sa.Select[*tuple[Any, ...]]]], Callable[..., Sequence[Any]]]:
     """Like `prepared_query`, for the rows with one id in the selected column *key*. See `load_together`.
 
     The query function takes that id before the builder's own arguments, and the builder leaves the condition
     out. A LIMIT is dropped when several ids are loaded, so callers must ignore further rows.
     """
 
-    def decorate(build: Callable[..., sa.Select[Any]]) -> Callable[..., Sequence[Any]]:
+    def decorate(build: Callable[..., sa.Select[*tuple[Any, ...]]]) -> Callable[..., Sequence[Any]]:
         names = tuple(f"arg_{name}" for name in inspect.signature(build).parameters)
 
         def build_with_placeholders(is_batch: bool) -> sa.Executable:
             query = build(*map(sa.bindparam, names))
-            column, wanted = query.selected_columns[key], sa.bindparam("wanted")
+            column = query.selected_columns[key]
+            wanted: sa.BindParameter[Any] = sa.bindparam("wanted")
             return query.where(column.in_(wanted)).limit(None) if is_batch else query.where(column == wanted)
 
         @cached_query

@@ -444,7 +444,7 @@ def _to_summary(letter_id: str, row: Any) -> RevisionSummary:
 
 
 @db.batched_query("letter_id")
-def _select_summaries() -> sa.Select[Any]:
+def _select_summaries() -> sa.Select[*tuple[Any, ...]]:
     subject = sa.func.coalesce(Revision.subject, db.json_field(Revision.document, "subject"))
     query = sa.select(
         Revision.id,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import timedelta
-from functools import partial
 from typing import Any
 
 from portal import db
@@ -28,7 +27,7 @@ from portal.works import service as works
 def register_jobs(jobs: JobRegistry) -> None:
     jobs.add_handler(Lane.fast, works.LIST_SUBMITTED_JOB, confirmation.handle_list_submitted)
     jobs.add_handler(Lane.fast, MEMBER_RENAMED_JOB, _handle_member_renamed)
-    jobs.add_handler(Lane.fast, ACCESS_ENDED_JOB, partial(db.run, endings.settle_queued_ending))
+    jobs.add_handler(Lane.fast, ACCESS_ENDED_JOB, _handle_access_ended)
     jobs.add_handler(Lane.fast, PERSON_RENAMED_JOB, _handle_person_renamed)
     jobs.add_periodic(
         Lane.fast,
@@ -75,6 +74,10 @@ def register_jobs(jobs: JobRegistry) -> None:
 def _handle_member_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
     for view in db.fetch(list_unissued_rounds, payload["member_id"]):
         db.run(request_name_confirmation, act, round_id=view.id, member_id=payload["member_id"])
+
+
+def _handle_access_ended(act: Actor, payload: Mapping[str, Any]) -> None:
+    db.run(endings.settle_queued_ending, act, payload)
 
 
 def _handle_person_renamed(act: Actor, payload: Mapping[str, Any]) -> None:

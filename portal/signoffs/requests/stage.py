@@ -165,7 +165,7 @@ def _is_circulated(session: Session, view: RoundView, member_id: str) -> bool:
 
 
 @db.batched_query("letter_id")
-def _query_comment_requests() -> sa.Select[Any]:
+def _query_comment_requests() -> sa.Select[*tuple[Any, ...]]:
     """Select the unrevoked requests about a letter's draft, newest first."""
     row = SignatureRequest
     query = sa.select(row.letter_id, row.member_id, row.for_works, row.sent_at, row.comments_due)
