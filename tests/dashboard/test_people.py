@@ -226,3 +226,10 @@ def test_status_shows_a_company_left_without_a_signer(app, vote, kana):
     assert "No signer" not in client.get(path).text
     change(vote, people.remove_person, email=EMAIL)
     assert "No signer" in client.get(path).text
+
+
+def test_removal_names_the_other_companies_of_the_address(app, vote):
+    for member in 0, 1:
+        make_kana_contact(vote, member)
+    page = edit(app, vote, "remove", EMAIL, successor="nobody").text
+    assert f"{EMAIL} is also listed for {change(vote, members.get_member, 1).names['en']}" in page

@@ -19,11 +19,13 @@ from portal.signoffs.requests import endings, links, mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import extend_round
 from portal.works import service as works
-from tests.sending.link_visitor import JANE, Visitor, circulate, find_last, letter, read_mail, revise  # noqa: F401
-from tests.sending.review_page import open_review, press, site  # noqa: F401
+from tests.sending.link_visitor import JANE, Visitor, circulate, find_last, letter, read_mail, revise
+from tests.sending.review_page import open_review, press, site
 from tests.signoffs.requests.helpers import anonymous_actor, configure, start_code_session
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import actor_at
+
+__all__ = ["letter", "site"]  # fixtures
 
 OMAR, LENA, NEW = "omar@acme.example", "lena@acme.example", "jane.smith@acme.example"
 
@@ -76,7 +78,7 @@ def list_recipients(template):
 
 
 @pytest.fixture
-def sent(letter):  # noqa: F811 - the fixture
+def sent(letter):
     add_colleague(letter)
     letter.round = letter.send(copy_colleagues=True)
     return letter
@@ -150,7 +152,7 @@ def test_colleague_gets_changes_but_no_reminders(sent):
 
 
 @pytest.mark.parametrize("choice", [None, False])
-def test_nobody_is_copied_unless_asked(letter, choice):  # noqa: F811 - the fixture
+def test_nobody_is_copied_unless_asked(letter, choice):
     add_colleague(letter)
     letter.send(copy_colleagues=choice)
     assert not read_mail(OMAR)
@@ -163,7 +165,7 @@ def test_nobody_is_copied_at_strict(office):
     assert not read_mail(OMAR)
 
 
-def test_review_offers_copies_and_remembers_that_they_are_off(site):  # noqa: F811 - the fixture
+def test_review_offers_copies_and_remembers_that_they_are_off(site):
     add_colleague(site.scenario)
     page = open_review(site)
     assert "Omar Diaz" in page
@@ -175,7 +177,7 @@ def test_review_offers_copies_and_remembers_that_they_are_off(site):  # noqa: F8
     assert list_recipients("signoffs/request").count(OMAR) == 1
 
 
-def test_draft_link_of_a_colleague_takes_comments_and_no_hand_over(app, letter):  # noqa: F811 - the fixture
+def test_draft_link_of_a_colleague_takes_comments_and_no_hand_over(app, letter):
     add_colleague(letter, name="")
     circulate(letter, copy_colleagues=True)
     omar = Visitor(app, OMAR)
@@ -260,3 +262,16 @@ def test_worker_appoints_no_signer_who_needs_a_step_up(office):
     settle_endings(office)
     assert get_signer(office) is None
     assert not read_mail(NEW)
+
+
+@pytest.mark.parametrize("is_open", [True, False])
+def test_new_address_gets_a_link_and_learns_that_the_company_has_signed(app, letter, is_open):
+    set_contact(letter, JANE)
+    view = letter.send()
+    Visitor(app).sign()
+    if not is_open:
+        db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="Overtaken")
+    set_contact(letter, NEW)
+    settle_endings(letter)
+    (email,) = read_mail(NEW)
+    assert ("has already answered" in email) == is_open

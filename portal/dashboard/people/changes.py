@@ -54,7 +54,7 @@ def correct_person(
         return
     _settle(session, act, member_id, entry, replace(passing, successor=passing.successor or person))
     passed = [held for held in entry.cases if held.stage.campaign_id in passing.campaign_ids]
-    if was_invited and (passing.successor or not any(held.stage.is_open(act.at) for held in passed)):
+    if was_invited and (passing.successor or not passed):
         invite_corrected_contact(session, act, member_id=member_id, about=passing.about)
 
 

@@ -17,7 +17,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.errors import NotFound, PortalError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.dashboard.people import changes
 from portal.dashboard.people.listing import PersonEntry, list_people
@@ -28,14 +28,14 @@ from portal.members.invitations.revocation import can_join_without_account
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import add_colleague
 from portal.signoffs.requests.accounts import has_two_person_rule
-from portal.signoffs.requests.holders import list_unissued_signatures
+from portal.signoffs.requests.holders import list_companies_of, list_unissued_signatures
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.views.signers import describe_case
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import StepUpForm
 from portal.web.layout import LANGUAGE_NAMES
-from portal.web.responses import flash_and_redirect, flash_problem
+from portal.web.responses import flash_and_redirect, flash_message, flash_problem
 
 _TYPED: Final = "typed"
 _NOBODY: Final = "nobody"
@@ -120,7 +120,7 @@ def correct_person(member_id: str) -> ResponseReturnValue:
             )
             if address_key(form.person.email.strip()) == entry.key:
                 return _return_to_company(msg("Details saved."), member_id)
-            return _return_to_company(_describe_ending(entry), member_id)
+            return _report_ending(entry, member_id)
     return _render("correct", member_id, form, entry, has_others=bool(others))
 
 
@@ -145,7 +145,7 @@ def remove_person(member_id: str) -> ResponseReturnValue:
                 entry_id=entry.id,
                 passing=form.get_passing(successor),
             )
-            return _return_to_company(_describe_ending(entry), member_id)
+            return _report_ending(entry, member_id)
     return _render("remove", member_id, form, entry, typed=_TYPED)
 
 
@@ -193,8 +193,23 @@ def _list_choices(people: dict[str, CompanyPerson]) -> list[tuple[str, str]]:
     return [(entry_id, f"{person.name} · {person.email}") for entry_id, person in people.items()]
 
 
-def _describe_ending(entry: PersonEntry) -> LazyMessage:
-    return msg("Saved. The links and codes sent to %(email)s no longer work.", email=entry.person.email)
+def _report_ending(entry: PersonEntry, member_id: str) -> ResponseReturnValue:
+    """Return to the company's page, and name the other companies for which the address can still act."""
+    email = entry.person.email
+    message = msg(
+        "Saved. The links and codes sent to %(email)s for this company no longer work.", email=email
+    )
+    response = _return_to_company(message, member_id)
+    if others := db.fetch(list_companies_of, email):
+        names = "; ".join(get_localized_text(other.names, current_actor().language) for other in others)
+        flash_message(
+            msg(
+                "%(email)s is also listed for %(companies)s. Change it there too if necessary.",
+                email=email,
+                companies=names,
+            )
+        )
+    return response
 
 
 def _return_to_company(message: LazyMessage, member_id: str) -> ResponseReturnValue:

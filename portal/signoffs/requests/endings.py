@@ -38,9 +38,9 @@ def settle_ending(
 ) -> None:
     """Revoke the address's ended requests, and give *successor* their part in all cases or those given.
 
-    The successor is emailed only about letters that are open. A signer who needs an invitation with a role is
-    appointed only if *about* is the binding of the actor's step-up proof; Status otherwise shows that the
-    company has no signer. Idempotent. The caller must check permissions.
+    The successor is emailed about each open letter, and about the newest. A signer who needs an invitation
+    with a role is appointed only if *about* is the binding of the actor's step-up proof; Status otherwise
+    shows that the company has no signer. Idempotent. The caller must check permissions.
     """
     query = sa.select(SignatureRequest, CASE_ID).where(
         SignatureRequest.member_id.in_(list_company_ids(session, member_id)),
@@ -48,18 +48,21 @@ def settle_ending(
         SignatureRequest.revoked_at.is_(None),
         HAS_ENDED,
     )
-    for campaign_id in sorted({case_id for _, case_id in session.execute(query)}):
+    case_ids = sorted({case_id for _, case_id in session.execute(query)})
+    passed_ids = [key for key in case_ids if campaign_ids is None or key in campaign_ids]
+    for campaign_id in case_ids:
         lock_campaign(session, campaign_id)
         in_case = query.where(CASE_ID == campaign_id).order_by(SignatureRequest.id)  # noqa: SIM300 - SQL
         ended = session.scalars(in_case).all()
         others = dispatch.lock_case(session, act, campaign_id, [member_id])[member_id]
         signing = [row for row in ended if not row.for_works]
-        for row in others:
-            if signing and is_only_for_works(row):  # As when staff change the signer.
-                dispatch.revoke(session, act, row)
-        if successor and (campaign_ids is None or campaign_id in campaign_ids):
+        for other in others:
+            if signing and is_only_for_works(other):  # As when staff change the signer.
+                dispatch.revoke(session, act, other)
+        if successor and campaign_id in passed_ids:
             passed = signing or [row for row in ended if row.is_copy] or ended
-            _pass_on(session, act, passed, others, successor, about)
+            if row := _pass_on(session, act, passed, others, successor, about):
+                _send_link(session, act, row, about, is_newest=campaign_id == passed_ids[-1])
 
 
 def _pass_on(
@@ -69,14 +72,14 @@ def _pass_on(
     others: Sequence[SignatureRequest],
     person: CompanyPerson,
     about: str | None,
-) -> None:
-    """Give *person* requests like the *ended* ones, which are of one kind. *others* are the company's."""
+) -> SignatureRequest | None:
+    """Give *person* requests like the *ended* ones, and return the last. *others* are the company's."""
     if not ended or not copies.can_be_asked(session, person.email):
-        return
+        return None
     old, key = ended[-1], address_key(person.email)
     own = [row for row in others if row.email_key == key and not (row.revoked_at or is_only_for_works(row))]
     if (own and old.for_works) or (about is None and _needs_step_up(session, act.at, old)):
-        return
+        return None
     for row in own:
         if row.is_copy:
             dispatch.revoke(session, act, row)
@@ -94,10 +97,17 @@ def _pass_on(
         may_have_title=bool(person.title),
         suggested_title=person.title,
     )
-    stage = case.choose_stage(session, act.at, rows[old.id])
+    return rows[old.id]
+
+
+def _send_link(
+    session: Session, act: Actor, row: SignatureRequest, about: str | None, *, is_newest: bool
+) -> None:
+    stage = case.choose_stage(session, act.at, row)
+    row = case.get_letter_request(session, row, stage.letter_id)
     if stage.is_open(act.at):
-        row = case.get_letter_request(session, rows[old.id], stage.letter_id)
         accounts.invite_as_needed(session, act, [row], stage, about)
+    if stage.is_open(act.at) or is_newest:
         dispatch.email_link(session, act, row)
 
 

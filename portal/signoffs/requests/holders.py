@@ -9,8 +9,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.identity.people.email_addresses import address_key
-from portal.members.member_merge import list_company_ids
+from portal.members.contact_lookup import query_contacts
+from portal.members.dto import MemberView
+from portal.members.member_merge import get_company_id, list_company_ids
 from portal.members.people.colleagues import CompanyPerson
+from portal.members.registry.service import load_members
 from portal.signoffs import tally
 from portal.signoffs.preconditions import get_removal_error
 from portal.signoffs.requests import case
@@ -52,6 +55,16 @@ def list_held_cases(session: Session, member_id: str, at: datetime) -> list[Held
         )
         for row in sorted(rows.values(), key=lambda row: row.id, reverse=True)
     ]
+
+
+def list_companies_of(session: Session, email: str) -> list[MemberView]:
+    """Return the members that list the address, or for which it holds a current request."""
+    held = sa.select(SignatureRequest.member_id).where(
+        SignatureRequest.email_key == address_key(email), IS_CURRENT
+    )
+    member_ids = {get_company_id(session, member_id) for member_id in session.scalars(held)}
+    member_ids |= {member_id for member_id, _address, _name in query_contacts(session, email.lower())}
+    return [member for member in load_members(session, member_ids).values() if member.left_at is None]
 
 
 def list_asked_stages(session: Session, member_id: str) -> list[Stage]:

@@ -30,7 +30,7 @@ from portal.signoffs.requests import case, tokens
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_only_for_works
 from portal.signoffs.requests.recipients import RequestedSigner, list_letter_signers
-from portal.signoffs.requests.stage import Stage, get_request_stage
+from portal.signoffs.requests.stage import Stage, awaits_answer, get_request_stage
 from portal.signoffs.rounds.frame import list_issuer_ids
 
 VALID_AFTER_DEADLINE: Final = timedelta(days=30)
@@ -291,6 +291,9 @@ def queue_request_emails(
             "for_works": is_only_for_works(row),
             "signer": signer_names.get(row.member_id, ""),
             "needs_sign_in": row.id in signing_in,
+            "has_answered": purpose is Purpose.link
+            and stage.is_open(act.at)
+            and not awaits_answer(session, act, row, stage),
             "is_issuer": stage.round is not None and row.member_id in list_issuer_ids(stage.round.frame),
         }
         reader = RequestedSigner.from_request(row, member_names[row.member_id])
