@@ -275,3 +275,24 @@ def test_new_address_gets_a_link_and_learns_that_the_company_has_signed(app, let
     settle_endings(letter)
     (email,) = read_mail(NEW)
     assert ("has already answered" in email) == is_open
+
+
+def test_letters_pass_to_the_new_contact_when_a_colleague_was_removed_too(letter):
+    set_contact(letter, JANE)
+    add_colleague(letter)
+    letter.send(copy_colleagues=True)
+    db.run(end_access, letter.staff, letter.members["Acme, Inc."], OMAR)
+    set_contact(letter, NEW)
+    settle_endings(letter)
+    assert get_signer(letter).email == NEW
+
+
+@pytest.mark.parametrize("links_replaced", [True, False])
+def test_session_follows_a_colleague_who_becomes_the_signer_unless_it_had_ended(sent, links_replaced):
+    grant = db.run(mailbox.open_session, anonymous_actor(), email=OMAR)
+    staff = replace(sent.staff, at=anonymous_actor().at)
+    target = {"round_id": sent.round.id, "member_id": sent.members["Acme, Inc."]}
+    if links_replaced:
+        db.run(requests.resend_request, staff, **target)
+    db.run(requests.request_signature, staff, **target, name="Omar Diaz", email=OMAR)
+    assert bool(db.read(mailbox.list_roles, anonymous_actor(), token=grant.token)) != links_replaced

@@ -53,8 +53,12 @@ def settle_ending(
     for campaign_id in case_ids:
         lock_campaign(session, campaign_id)
         in_case = query.where(CASE_ID == campaign_id).order_by(SignatureRequest.id)  # noqa: SIM300 - SQL
-        ended = session.scalars(in_case).all()
-        others = dispatch.lock_case(session, act, campaign_id, [member_id])[member_id]
+        ended = session.scalars(in_case.with_for_update(of=SignatureRequest)).all()
+        # Unlike `lock_case`, leave the requests of other ended addresses, which may yet be passed on.
+        current = dispatch.select_in_case(session, campaign_id, member_id)
+        others = session.scalars(current.with_for_update(of=SignatureRequest)).all()
+        for row in ended:
+            dispatch.revoke(session, act, row)
         signing = [row for row in ended if not row.for_works]
         for other in others:
             if signing and is_only_for_works(other):  # As when staff change the signer.

@@ -6,6 +6,7 @@ currently addressed to its mailbox.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -22,11 +23,11 @@ from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
 from portal.members.contact_lookup import query_contacts
 from portal.members.invitations.joining import join_by_code
-from portal.members.member_merge import get_company_id
+from portal.members.member_merge import get_company_id, list_company_ids
 from portal.signoffs.requests import codes, links
 from portal.signoffs.requests.case import load_cases_together
 from portal.signoffs.requests.grants import GrantedRole, find_granted_role
-from portal.signoffs.requests.models import CASE_ID, SignatureRequest
+from portal.signoffs.requests.models import CASE_ID, HAS_ENDED, SignatureRequest
 from portal.signoffs.requests.stage import get_request_stage
 
 
@@ -131,12 +132,17 @@ def find_roles(
     if campaign_id is None:
         db.load_together(session, (row.id for row, _case_id in requests))
         load_cases_together(session, {case_id for _row, case_id in requests})
-    revoked = [pair for pair in requests if pair[0].revoked_at and pair[0].revoked_at >= user.created_at]
+    lost = {
+        (case_id, get_company_id(session, old.member_id))
+        for old, case_id in requests
+        if old.revoked_at and old.revoked_at >= user.created_at
+        if _ends_sessions(session, old, [row for row, key in requests if key == case_id])
+    }
     granted = (
         find_granted_role(session, act, request_id=row.id, user=user, letter_id=letter_id)
         for row, case_id in requests
         if campaign_id in {None, case_id}
-        and not any(key == case_id and _ends_sessions(session, old, row) for old, key in revoked)
+        and not (lost and (case_id, get_company_id(session, row.member_id)) in lost)
     )
     roles = [role for role in granted if role]
     if is_mailbox_session(user.factors):
@@ -145,13 +151,19 @@ def find_roles(
     return [role for role in roles if role.member_id in own_ids]
 
 
-def _ends_sessions(session: Session, old: SignatureRequest, row: SignatureRequest) -> bool:
-    """Return True if revoking *old* also keeps earlier sessions from using *row*, in the same case.
+def _ends_sessions(session: Session, old: SignatureRequest, in_case: Sequence[SignatureRequest]) -> bool:
+    """Return True if revoking *old* shut earlier sessions out of the company's case for good.
 
-    It does not for a colleague who has become the signer, or a signer who handed over and stays copied.
+    It did not if the next of the address's requests *in_case* made a colleague the signer, or kept a signer
+    who handed over copied.
     """
-    is_replacement = old.is_copy == row.is_copy or (row.is_copy and row.sent_by_staff)
-    return is_replacement and get_company_id(session, old.member_id) == get_company_id(session, row.member_id)
+    member_ids = list_company_ids(session, old.member_id)
+    later = [row for row in in_case if row.id > old.id and row.member_id in member_ids]
+    following = min(later, key=lambda row: (row.letter_id != old.letter_id, row.id), default=None)
+    if following is None or following.is_copy == old.is_copy:
+        return True
+    has_ended = session.scalar(sa.select(SignatureRequest.id).filter_by(id=old.id).where(HAS_ENDED))
+    return bool(has_ended) or (following.is_copy and following.sent_by_staff)
 
 
 def list_roles(session: Session, act: Actor, *, token: str) -> list[GrantedRole]:
