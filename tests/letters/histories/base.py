@@ -29,11 +29,11 @@ from tests.signoffs.histories.base import actor_at_time, use_rolled_back_databas
 from tests.signoffs.scenario import AT
 
 
-class CheckedCampaign(RuleBasedStateMachine):
-    """One campaign, in a transaction that is rolled back. The test sets the four class attributes."""
+class History(RuleBasedStateMachine):
+    """Operations in a transaction that is rolled back. The test sets the four class attributes."""
 
     database: db.Database
-    world: World
+    world: Any
     installation: Installation
     counts: Counter[str]
     """Histories, steps and accepted or rejected operations, over the whole run."""
@@ -42,26 +42,9 @@ class CheckedCampaign(RuleBasedStateMachine):
         super().__init__()
         self.cleanup = ExitStack()
         self.connection = self.cleanup.enter_context(use_rolled_back_database(self.database)).write
-        self.now = AT + timedelta(days=1)
-        self.signatories = dict(enumerate(self.world.signatories))
-        self.lists = {who: set(COMPANIES[who].titles[:2]) for who in range(JOINED)}
-        """The titles in each company's latest submission."""
-        self.letter_id: str | None = None
-        self.vote: oracle.Vote | None = None
-        """The current letter's latest round."""
-        self.sealed: dict[str, oracle.Vote] = {}
-        """The round of each sealed letter as it was when the letter was numbered, by issue ID."""
-        self.harmless_notices: set[str] = set()
-        """Public texts that staff wrote about a company that had not withheld its name."""
-        self.stage = "none"
-        """The result of `get_stage` after the latest step."""
-        self.checked_log_size = 0
 
     def teardown(self) -> None:
         self.cleanup.close()
-        self.counts["histories with a letter"] += bool(self.sealed)
-
-    # --- Running operations ---
 
     def actor(self, actor: Actor) -> Actor:
         return actor_at_time(actor, self.now)
@@ -97,6 +80,33 @@ class CheckedCampaign(RuleBasedStateMachine):
             yield
         finally:
             savepoint.rollback()
+
+
+class CheckedCampaign(History):
+    """One campaign, and the properties of its letters."""
+
+    world: World
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.now = AT + timedelta(days=1)
+        self.signatories = dict(enumerate(self.world.signatories))
+        self.lists = {who: set(COMPANIES[who].titles[:2]) for who in range(JOINED)}
+        """The titles in each company's latest submission."""
+        self.letter_id: str | None = None
+        self.vote: oracle.Vote | None = None
+        """The current letter's latest round."""
+        self.sealed: dict[str, oracle.Vote] = {}
+        """The round of each sealed letter as it was when the letter was numbered, by issue ID."""
+        self.harmless_notices: set[str] = set()
+        """Public texts that staff wrote about a company that had not withheld its name."""
+        self.stage = "none"
+        """The result of `get_stage` after the latest step."""
+        self.checked_log_size = 0
+
+    def teardown(self) -> None:
+        super().teardown()
+        self.counts["histories with a letter"] += bool(self.sealed)
 
     # --- Reading the state ---
 
