@@ -37,6 +37,7 @@ def _list_issuer_names(view: service.RoundView) -> list[Mapping[str, str]]:
 def confirm_name(round_id: str) -> ResponseReturnValue:
     """Confirm the company's corrected name or, under the two-person rule, prepare it for the signer."""
     act, form = current_actor(), ConfirmNameForm().bind_to(round_id)
+    ballot = db.read(service.get_ballot, act, round_id=round_id)
     needs_two_people = db.read(preparation.requires_two_people, act)
     may_prepare = needs_two_people and act.grant is None
     if not may_prepare:
@@ -45,7 +46,6 @@ def confirm_name(round_id: str) -> ResponseReturnValue:
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
             message = _submit(form, round_id, to_prepare=may_prepare and request.form.get("do") == "prepare")
             return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
-    ballot = db.read(service.get_ballot, act, round_id=round_id)
     lines = db.fetch(company_names.load_names, round_id, ballot.line)
     signed, current = (company_names.format_name(ballot.round, line) for line in lines)
     if signed == current:
