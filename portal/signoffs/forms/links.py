@@ -146,7 +146,7 @@ _PASSAGE_PATH: Final = re.compile(
 
 def clean_passage_path(path: str | None) -> str:
     """Return *path* if it leads to a passage or the Word upload, and so is a safe redirect, or else ""."""
-    path = re.sub(rf"[?&]{COMPANY_PARAMETER}=\w+$", "", path or "")  # The redirect is bound again.
+    path = re.sub(rf"[?&]{re.escape(COMPANY_PARAMETER)}=\w+$", "", path or "")  # The redirect is bound again.
     return path if _PASSAGE_PATH.fullmatch(path) else ""
 
 

@@ -42,9 +42,11 @@ def _is_company_page(endpoint: str, arguments: Mapping[str, Any] | None) -> bool
     """Return True if what the page shows or does depends on the acting company. A receipt implies its own."""
     if not arguments or "signoff_id" in arguments:
         return False
+    if endpoint in scope.ALLOWED_ENDPOINTS:
+        return True
     access = get_endpoint_access(endpoint)
     needs_seat = access not in {None, PUBLIC} and access not in SELF_SERVICE_PERMISSIONS
-    return needs_seat or endpoint in scope.ALLOWED_ENDPOINTS
+    return needs_seat and "member_id" not in arguments  # The company's own pages already name it.
 
 
 def _is_on_company_page() -> bool:

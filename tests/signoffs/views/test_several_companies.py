@@ -309,16 +309,15 @@ def test_tab_whose_access_has_ended_does_not_become_the_other_company(group, sig
 
 
 def test_form_of_a_dropped_session_is_not_sent_through_another_link(group, monkeypatch):
-    monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 2)
+    monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)
     use_link_code(group)
     form = group.open(0)
-    for n in (1, 2):
-        group.open(n).press("View your company’s answer")
+    group.open(1).press("View your company’s answer")
     assert "different company" in follow(form, "Download for internal").text
     group.update(SignInSession, last_seen_at=datetime.now(UTC) - timedelta(hours=1))
     (answer_form,) = form.html.xpath("//form[@id='answer-form']")
     answer_form.set("action", form.path)
-    assert ASKS_CODE not in form.press("Approve and sign", title="Counsel").text
+    assert form.press("Approve and sign", title="Counsel").status == 401
 
 
 def test_remove_our_name_acts_for_the_company_of_its_tab(site):
