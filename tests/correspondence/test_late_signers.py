@@ -151,7 +151,7 @@ def test_round_without_a_signature_cannot_be_added_and_lapses_without_email(issu
 @pytest.mark.integration
 def test_company_that_declined_in_an_earlier_round_is_not_suggested(app, make_scenario):
     scenario = make_scenario(4, officers=1, at=start_of_minute())
-    scenario.open("2", deadline=scenario.staff.at + timedelta(days=3))
+    scenario.open("2", deadline=scenario.staff.at + timedelta(days=3), requests=False)
     scenario.sign(3, "decline", reason="We are in talks.")
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text follows.")
     issued = _issue(app, scenario)

@@ -206,7 +206,8 @@ def test_table_lists_one_page_of_members(voting, monkeypatch):
 
 
 @pytest.mark.integration
-def test_row_button_reminds_users_with_accounts_or_says_why_not(voting):
+def test_row_button_reminds_users_with_accounts_or_says_why_not(app):
+    voting = Voting(app, 3, requests=False)
     scenario = voting.scenario
     scenario.sign(0)
     signed, missing = (f"/drafts/{scenario.letter_id}/signers/{id_}/link" for id_ in scenario.member_ids[:2])

@@ -77,8 +77,8 @@ def circulate(scenario):
     )
 
 
-def open_round(scenario, rule="2/3"):
-    return scenario.open(rule, deadline=scenario.staff.at + 10 * DAY)
+def open_round(scenario, rule="2/3", **options):
+    return scenario.open(rule, deadline=scenario.staff.at + 10 * DAY, **options)
 
 
 def test_campaign_without_a_letter_offers_to_write_one(app):
@@ -303,7 +303,7 @@ def count_statements_by_stage(app, members):
 
     circulate(scenario)
     measure()
-    open_round(scenario)
+    open_round(scenario, requests=False)
     db.run(
         requests.request_signatures,
         scenario.staff,

@@ -23,6 +23,7 @@ from tests.correspondence.conftest import app_and_letter, make_scenario  # noqa:
 from tests.identity.pages import PageValidator
 from tests.identity.pages import small_app as plain_app
 from tests.ops.backup.conftest import stamp_head_revision
+from tests.signoffs.scenario import STRICT
 from tests.support.sessions import ensure_authenticator, restore_step_up
 from tests.support.tiers import PATIENCE
 from tests.works.sample_lists import make_works_scenario
@@ -204,6 +205,7 @@ def test_work_form_keeps_input_after_version_conflict(app):
     assert submit(client, new_row_url, title="霧の灯台守", version=current, **fields).status_code == 303
 
 
+@STRICT
 def test_withdrawal_form_keeps_reason_when_step_up_is_required(app_and_letter):  # noqa: F811
     app, issued = app_and_letter
     staff, issue_url = client_of(app, issued.scenario.staff), f"/issues/{issued.letter.id}"

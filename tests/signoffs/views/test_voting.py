@@ -11,7 +11,7 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
 from portal.works import service as works
-from tests.signoffs.scenario import BOTH_LEVELS, DUE, EXAMPLE, LATER
+from tests.signoffs.scenario import BOTH_LEVELS, DUE, EXAMPLE, LATER, STRICT
 from tests.support.scenarios.voting_site import SIGN, open_vote, open_vote_by_form, site
 from tests.support.sessions import ensure_authenticator, restore_step_up
 
@@ -200,6 +200,7 @@ def test_reservation_withdrawal_return_and_cancellation_work_through_pages(site)
 
 
 @pytest.mark.integration
+@STRICT
 def test_signing_page_prompts_for_step_up_when_proof_is_stale(site):
     round_id, signatory = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
