@@ -1,0 +1,44 @@
+"""Record that companies have left the association, or undo that.
+
+Nothing is revoked. Access, invitations and letters all read ``Member.left_at``, so undoing restores them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import chain
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.members.models import Member, Merged
+
+_BATCH_SIZE: Final = 5_000  # SQLite allows 32,766 parameters.
+
+
+def set_has_left(session: Session, act: Actor, *, member_ids: Iterable[str], has_left: bool) -> int:
+    """End or restore the companies' membership, and return how many of them that changed.
+
+    Raises `NotFound` for an unknown id or a supporter, and `Conflict` for restoring a merged record.
+    """
+    require_permission(act, Permission.member_edit)
+    ids = sorted(set(member_ids))
+    query = sa.select(Member).where(~Member.is_supporter).order_by(Member.id).with_for_update()
+    batches = (ids[start : start + _BATCH_SIZE] for start in range(0, len(ids), _BATCH_SIZE))
+    rows = list(chain.from_iterable(session.scalars(query.where(Member.id.in_(batch))) for batch in batches))
+    if len(rows) != len(ids):
+        raise NotFound
+    if not has_left and set(ids).intersection(session.scalars(sa.select(Merged.member_id))):
+        raise Conflict(msg("This record was merged into another member and cannot be restored."))
+    changed = [row for row in rows if (row.left_at is not None) != has_left]
+    for row in changed:
+        row.left_at = act.at if has_left else None
+        log.append(session, act, "members:member:left" if has_left else "members:member:restored", row.id, {})
+    session.flush()
+    return len(changed)
