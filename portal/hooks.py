@@ -114,6 +114,10 @@ def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
         seat, seats = None, 0
     else:
         return None  # Outside its requests, a code session is anonymous.
+    has_left = seat is not None and seat.has_left
+    is_in_scope = not has_left or (
+        has_request_context() and scope.is_open_after_leaving(request.endpoint or "")
+    )
     association = None if view.is_strong else members.find_association(session, act)
     return SignedInUser(
         token=token,
@@ -125,7 +129,8 @@ def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
         seat_id=seat.id if seat else None,
         member_id=seat.member_id if seat else None,
         member_names=seat.member_names if seat else None,
-        roles=seat.roles if seat else frozenset(),
+        roles=seat.roles if seat and is_in_scope else frozenset(),
+        has_former_seat=has_left,
         factors=view.factors,
         authority=seat.authority if seat else "",
         seats=seats,

@@ -22,7 +22,7 @@ from portal.campaigns.models import (
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.members import service as members
@@ -46,7 +46,7 @@ def invite_members(
     """Invite members, skipping those already invited, and return the number of new invitations.
 
     Without *notify*, their users get no email, because the caller sends its own. Raise `NotFound` if a member
-    does not exist.
+    does not exist, and `Conflict` if it has left.
     """
     require_permission(act, Permission.campaign_invite)
     campaign = db.lock_row(session, Campaign, campaign_id)
@@ -54,8 +54,12 @@ def invite_members(
         session.scalars(sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id))
     )
     new_ids = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in invited_ids]
-    if len(members.load_members(session, new_ids)) < len(new_ids):
+    entries = members.load_members(session, new_ids)
+    if len(entries) < len(new_ids):
         raise NotFound
+    if former := next((member for member in entries.values() if member.left_at), None):
+        name = get_localized_text(former.names, act.language)
+        raise Conflict(msg("%(company)s is no longer a member.", company=name))
     for member_id in new_ids:
         session.add(
             Participation(

@@ -17,7 +17,14 @@ from portal.core.correlation import get_correlation_id
 from portal.core.digest import digest_of
 from portal.core.errors import Forbidden, NotFound, StepUpRequiredError
 from portal.core.ids import new_id
-from portal.core.permissions import POLICY, SELF_SERVICE_PERMISSIONS, STAFF_ROLES, Permission, Role
+from portal.core.permissions import (
+    FORMER_MEMBER_PERMISSIONS,
+    POLICY,
+    SELF_SERVICE_PERMISSIONS,
+    STAFF_ROLES,
+    Permission,
+    Role,
+)
 
 
 class FactorKind(StrEnum):
@@ -84,6 +91,10 @@ class RequestGrant:
     is_copy: bool = False
     denied: frozenset[Permission] = frozenset()
     """The permissions of the role that this request does not give."""
+    has_left: bool = False
+    """Whether the company has left the association."""
+    needs_name: bool = False
+    """Whether the request went to an address without a name, so that whoever signs must give theirs."""
 
 
 def step_up_binding(*parts: str | None) -> str:
@@ -156,6 +167,12 @@ class Actor:
     grant: RequestGrant | None = None
     kept_passages: frozenset[str] = frozenset()
     is_interactive: bool = False
+    has_former_seat: bool = False
+
+    @property
+    def has_left(self) -> bool:
+        """Whether the company of the actor's request, or else of its seat, has left the association."""
+        return self.grant.has_left if self.grant else self.has_former_seat
 
     @property
     def is_supporter(self) -> bool:
@@ -170,6 +187,8 @@ class Actor:
     def may(self, permission: Permission) -> bool:
         """Return whether the seat's roles grant *permission*, ignoring step-up. Used for menus."""
         if self.grant is not None and permission in self.grant.denied:
+            return False
+        if self.has_left and permission not in FORMER_MEMBER_PERMISSIONS:
             return False
         return Role.system in self.roles or bool(POLICY[permission].roles & self.roles)
 

@@ -325,3 +325,16 @@ SELF_SERVICE_PERMISSIONS: Final = frozenset(
     }
 )
 """Permissions that every signed-in user has for their own account, with or without a seat."""
+
+FORMER_MEMBER_PERMISSIONS: Final = frozenset(
+    {
+        Permission.campaign_read,
+        Permission.letter_read,
+        Permission.round_read,
+        Permission.signoff_read,
+        Permission.issue_read,
+        Permission.signoff_withdraw,
+        Permission.name_withdraw,
+    }
+)
+"""All that remains of the Signer role once the company has left the association."""

@@ -25,6 +25,7 @@ from portal.drafting.follow_ups import list_supplement_ids
 from portal.letters.signer_summary import find_letter_withdrawal
 from portal.lib.company_names import get_exact_key
 from portal.members.names import get_order_rule_for_language, sort_members
+from portal.members.registry.membership import list_former_ids
 from portal.members.registry.ordering import sort_ids_by_name
 from portal.sending import signers as planning
 from portal.sending.drafts import list_planned_signers
@@ -60,6 +61,7 @@ class CompanyRow:
     """The supplement's round that the row describes, if the company was asked after issue."""
     must_sign_again: bool = False
     """Whether the company has yet to replace a signature that no longer counts."""
+    has_left: bool = False
 
 
 def get_table_status(
@@ -104,6 +106,7 @@ def load_rows(
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
         unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
     outdated = _label_outdated_signatures(session, round_, page.rows, latest) if round_ else {}
+    former_ids = list_former_ids(session)
     return listing.with_page(page), tuple(
         CompanyRow(
             line,
@@ -115,6 +118,7 @@ def load_rows(
             member_id in unsigned,
             late_rounds.get(member_id),
             member_id in outdated,
+            member_id in former_ids,
         )
         for member_id, line in zip(ids, page.rows, strict=True)
     )

@@ -83,7 +83,7 @@ def list_member_letters(session: Session, act: Actor, signers: Iterable[Actor]) 
             if (key := (reader.member_id, stage.letter_id)) not in rows:
                 asks_mandate = stage is stages[0] and campaign_id in asked_for_mandate[reader.member_id or ""]
                 rows[key] = _build_row(session, reader, stage, asks_mandate=asks_mandate)
-        if not stages and reader.grant is None:
+        if not stages and reader.grant is None and not reader.has_left:
             rows[reader.member_id, campaign_id] = _build_case_row(session, reader, own_cases[campaign_id])
     return sorted(rows.values(), key=lambda row: row.started_at, reverse=True)
 
@@ -159,6 +159,8 @@ def _find_signing_task(
     session: Session, act: Actor, stage: Stage, ballot: signoffs.MemberBallot
 ) -> _Task | None:
     view, may_sign = ballot.round, act.may(Permission.signoff_place)
+    if act.has_left:
+        return None
     if stage.is_open(act.at) and (ballot.has_unsigned_list or not ballot.answered):
         label = msg("Review and sign") if may_sign else msg("View letter")
         return _Task(label, _build_link(act, "signoffs.sign", round_id=view.id), view.deadline)

@@ -55,9 +55,11 @@ def email_company(session: Session, act: Actor, template: str, emails: Iterable[
 
     The template also receives ``reader``, ``member``, ``by_link`` and ``is_copy``. Staff may be among the
     readers. A colleague who is copied is left out, unless the template is declared with ``is_copied``.
+    So are the users of a company that has left.
     """
     is_copied = template in EMAILS and EMAILS[template].is_copied
     emails = [email for email in emails if is_copied or not email.is_copy]
+    emails = [email for email in emails if not (isinstance(email.reader, SeatView) and email.reader.has_left)]
     secrets = _create_secrets(session, act, [email.reader for email in emails if email.needs_link])
     messages = [
         outbox.build_message(

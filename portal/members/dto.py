@@ -195,11 +195,13 @@ class SeatView:
     rests: bool
     """Whether the person's account is disabled."""
     print_position: int | None = None
+    has_left: bool = False
+    """Whether the company has left the association. No role but Signer is then in effect."""
 
     @property
     def unverified(self) -> bool:
         """Whether a binding role is inactive: unverified, verified for another name, or expired."""
-        return self.granted != self.roles
+        return self.granted != self.roles and not self.has_left
 
     @property
     def authority(self) -> str:

@@ -28,6 +28,7 @@ from portal.members import service as members
 from portal.members.contact_language import get_stored_language
 from portal.members.invitations.joining import list_joined_members
 from portal.members.member_merge import map_merged_ids
+from portal.members.registry.membership import list_former_ids
 from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
@@ -212,7 +213,8 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
     signers = tuple(
         Signer(member.names.get(member.language, ""), member_id=member.member_id, **request.signer_fields)
         for member in sorted(
-            members.roll_members(session, sent_requests), key=lambda member: member.member_id
+            members.roll_members(session, sent_requests.keys() - list_former_ids(session)),
+            key=lambda member: member.member_id,
         )
         if (request := sent_requests[member.member_id])
     )
@@ -251,7 +253,7 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
     """Return a supplement's stored list, or else the signers of the companies that have yet to answer.
 
     Companies that declined, abstained or withdrew, and those that are being asked now, are left out. So are
-    those with no known signer, since a row without a name would stop staff from continuing.
+    those with no known signer, since a row without an address would stop staff from continuing.
     """
     assert letter.supplements is not None
     if find_letter_issue(session, letter.id) is None and (
@@ -282,7 +284,7 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
         for signer in suggest_signers(session, act)
         if signer.member_id in waiting
     )
-    return _apply_own_corrections(session, (signer for signer in signers if signer.name))
+    return _apply_own_corrections(session, (signer for signer in signers if signer.email))
 
 
 def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> list[Signer]:

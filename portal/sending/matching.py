@@ -182,9 +182,7 @@ def _get_company_error(match: Match, match_count: int, *, repeated: bool) -> Laz
 def _list_errors(signer: Signer, company_error: LazyMessage | None) -> tuple[FieldError, ...]:
     errors = {
         "company": company_error,
-        "name": get_invitee_name_error(signer.name)
-        if signer.name.strip()
-        else msg("Enter the signer’s name."),
+        "name": get_invitee_name_error(signer.name) if signer.name.strip() else None,
         "email": get_email_error(signer.email)
         if signer.email.strip()
         else msg("Enter the person’s email address."),

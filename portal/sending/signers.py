@@ -153,9 +153,10 @@ def _read_details(row: ContactRow) -> dict[str, Any]:
 
 
 def _check_names(rows: Iterable[Signer], report: ImportReport) -> tuple[FieldError, ...]:
-    """Return one error for the whole list if its header has no column of names."""
+    """Return one error for the whole list if it has no names, and an unread column may hold them."""
     has_column = any(entry.key in report.fields for entry in NAME_FIELDS)
-    if has_column or any(row.name for row in rows):
+    is_fully_read = report.header_row >= 0 and all(report.fields)
+    if has_column or is_fully_read or any(row.name for row in rows):
         return ()
     message = msg("No column found for “%(field)s”. Add a heading or select the column.", field=msg("Name"))
     return (FieldError("lines", message),)

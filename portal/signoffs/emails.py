@@ -142,7 +142,7 @@ def queue_receipt_emails(
     """Queue the receipt to every user of the acting member and, at Standard, to its requested signer."""
     if act.member_id is None:
         return
-    if get_assurance(round_.frame) is Assurance.strict:
+    if get_assurance(round_.frame) is Assurance.strict and not act.has_left:
         recipients = members.list_member_recipients(session, act.member_id)
     else:
         recipients = list_round_recipients(session, round_.id, [act.member_id]).get(act.member_id, ())

@@ -84,6 +84,8 @@ class SignedInUser(UserMixin):  # type: ignore[misc]  # flask-login ships no typ
     appearance: str | None = None
     grant: RequestGrant | None = None
     """Set if a signature request gives the roles. ``seat_id`` is then the request's id."""
+    has_former_seat: bool = False
+    """Whether the seat's company has left the association."""
 
     @property
     def is_code_session(self) -> bool:
@@ -178,6 +180,7 @@ def current_actor() -> Actor:
         grant=user.grant if user else None,
         kept_passages=g.get("kept_passages", frozenset()),
         is_interactive="kept_passages" in g,
+        has_former_seat=bool(user and user.has_former_seat),
     )
 
 

@@ -104,7 +104,7 @@ def test_name_without_european_legal_form_matches_member(office):
 
 
 def test_signer_errors_name_the_invalid_field(office):
-    _, match = inspect(office, signer_for("Fig Ltd"), Signer("Fig Limited", "", "kim@"))
+    _, match = inspect(office, signer_for("Fig Ltd"), Signer("Fig Limited", "Kim\u202e", "kim@"))
     assert [problem.where for problem in match.problems] == ["company", "name", "email"]
 
 

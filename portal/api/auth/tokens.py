@@ -323,15 +323,15 @@ def _select_calendar_tokens(session: Session, act: Actor) -> sa.Select[ApiToken]
 def _find_active_seat(session: Session, row: ApiToken, at: datetime) -> members.SeatView | None:
     """Return the token's seat, or None if the token is no longer valid.
 
-    That is the case if the token is revoked or expired, the seat has ended, the account is disabled, or the
-    token predates a credential reset or a disabling of the account.
+    That is the case if the token is revoked or expired, the seat has ended, its company has left, the
+    account is disabled, or the token predates a credential reset or a disabling of the account.
     """
     if row.seat_id is None or row.revoked_at is not None or row.expires_at <= at:
         return None
     seat = members.load_seat(session, row.seat_id)
     if session.scalar(sa.select(ApiToken.id).where(ApiToken.id == row.id, _PREDATES_ACCOUNT_RESET)):
         return None
-    return seat if seat.ended_at is None and not seat.rests else None
+    return seat if seat.ended_at is None and not (seat.rests or seat.has_left) else None
 
 
 def _build_token_view(session: Session, act: Actor, row: ApiToken) -> TokenView:

@@ -30,6 +30,7 @@ from portal.core.i18n.messages import msg
 from portal.members import service as members
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
 from portal.members.people.service import replace_colleagues
+from portal.members.registry.membership import set_has_left
 
 api = OperationGroup("members", msg("Members and users"))
 READ, WRITE = Scope.members_read, Scope.members_write
@@ -85,6 +86,9 @@ class MemberEntry(RequestModel):
             description="Everyone who is copied. Anyone left out loses access. Unchanged if omitted.",
         ),
     ] = None
+    has_left: Annotated[
+        bool | None, Field(description="Whether the company has left the association. Unchanged if omitted.")
+    ] = None
 
     def row(self, default_country: str = "JP") -> members.MemberRow:
         """Convert the entry to a registry row."""
@@ -96,7 +100,7 @@ class MemberEntry(RequestModel):
             "country": self.country,
         }
         return members.member_row(
-            self.model_dump(exclude={"weight", "colleagues"}) | cells,
+            self.model_dump(exclude={"weight", "colleagues", "has_left"}) | cells,
             weight=self.weight,
             default_country=default_country,
         )
@@ -254,6 +258,12 @@ def _store_colleagues(session: Session, act: Actor, member_id: str, body: Member
         raise ValidationError([FieldError("colleagues", one.sentence) for one in error.problems]) from error
 
 
+def _store_membership(session: Session, act: Actor, member_id: str, body: MemberEntry) -> Member:
+    if body.has_left is not None:
+        set_has_left(session, act, member_ids=[member_id], has_left=body.has_left)
+    return _serialize_member(session, members.load_member(session, member_id))
+
+
 def _plan_import(session: Session, act: Actor, body: RegistryFile) -> members.ImportPlan:
     choices = body.options.to_choices(members.MEMBERS_SCHEMA)
     return members.plan_import(session, act, data=body.file.read(), choices=choices)
@@ -282,7 +292,7 @@ def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     row = body.row(members.get_default_country(session))
     view = members.create_member(session, act, row=row)
     _store_colleagues(session, act, view.id, body)
-    return _serialize_member(session, view)
+    return _store_membership(session, act, view.id, body)
 
 
 @api.route("GET /members/{member_id}", READ, msg("Get a member"))
@@ -308,8 +318,8 @@ def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, 
     if is_successor and row.contact_title is None:
         row = replace(row, contact_title="")
     _store_colleagues(session, act, member_id, body)
-    edited = members.edit_member(session, act, member_id=member_id, row=row, shown=view.digest)
-    return _serialize_member(session, edited)
+    members.edit_member(session, act, member_id=member_id, row=row, shown=view.digest)
+    return _store_membership(session, act, member_id, body)
 
 
 @api.route(

@@ -46,7 +46,9 @@ class SignerEntry(RequestModel):
 
     company: ShortText = ""
     member_id: Id | None = None
-    name: ShortText
+    name: Annotated[
+        ShortText, Field(description="Empty for a shared mailbox. Whoever signs gives theirs.")
+    ] = ""
     email: Annotated[str, Field(max_length=320)]
 
     def to_signer(self, place: str = "") -> sending.Signer:

@@ -43,8 +43,6 @@ def correct_person(
     """
     entry, person = _lock_entry(session, act, member_id, entry_id), people.clean_person(person)
     old, is_new_address = entry.person, address_key(person.email) != entry.key
-    if old.name and any(held.signs for held in entry.cases):
-        _require_name(person)
     if is_new_address and old.name and person.name != old.name and person.title == old.title:
         person = replace(person, title="")  # It is someone else, and the form showed the leaver's title.
     was_invited = entry.is_contact and has_contact_invitation(session, member_id)
@@ -62,10 +60,8 @@ def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str
     """Remove a person. The successor, if any, gets the chosen letters, and a signer's place as well."""
     entry = _lock_entry(session, act, member_id, entry_id)
     successor = people.clean_person(passing.successor) if passing.successor else None
-    if successor:
-        _require_name(successor)
-        if address_key(successor.email) == entry.key:
-            raise ValidationError([FieldError("email", msg("Enter a different email address."))])
+    if successor and address_key(successor.email) == entry.key:
+        raise ValidationError([FieldError("email", msg("Enter a different email address."))])
     people.remove_person(session, act, member_id=member_id, email=entry.person.email)
     if successor and entry.is_signer:
         people.choose_signer(session, act, member_id=member_id, person=successor)
@@ -95,7 +91,6 @@ def choose_signer(
     """Make *person* the signer, also of the chosen open letters. A colleague who had them stays copied."""
     _lock_cases(session, act, member_id)
     person = people.clean_person(person)
-    _require_name(person)
     people.choose_signer(session, act, member_id=member_id, person=person)
     copied = {address_key(one.email) for one in list_colleagues(session, [member_id]).get(member_id, ())}
     for campaign_id, view in list_open_cases(session, act, member_id=member_id, email=person.email).items():
@@ -125,11 +120,6 @@ def _lock_entry(session: Session, act: Actor, member_id: str, entry_id: str) -> 
         if entry.id == entry_id:
             return entry
     raise StaleDataError(msg("This person is no longer listed for the company."))
-
-
-def _require_name(person: CompanyPerson) -> None:
-    if not person.name:
-        raise ValidationError([FieldError("name", msg("Enter the person’s name."))])
 
 
 def _settle(session: Session, act: Actor, member_id: str, entry: PersonEntry, passing: Passing) -> None:

@@ -70,8 +70,11 @@ def _render_member_letters(act: Actor) -> str:
         issued=[row for row in rows if row.download],
         others=[row for row in rows if not (row.task or row.download)],
         has_several_companies=any(row.company != rows[0].company for row in rows),
-        lacks_authority=user.seat_id is not None and not act.roles,
-        invitations=db.read(members.list_invitations_needing_action, act) if act.roles else (),
+        lacks_authority=user.seat_id is not None and not (act.roles or act.has_left),
+        has_left=act.has_left,
+        invitations=db.read(members.list_invitations_needing_action, act)
+        if act.roles and not act.has_left
+        else (),
     )
 
 

@@ -169,7 +169,7 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
                 person=form.person,
                 passing=form.get_passing(),
             )
-            message = msg("%(name)s is now the signer.", name=form.person.name)
+            message = msg("%(name)s is now the signer.", name=form.person.name or form.person.email)
             return _return_to_company(message, member_id)
     former = next((other.person for other in people if other.is_contact and other is not entry), None)
     return _render("signer", member_id, form, entry, former=former)
@@ -185,12 +185,15 @@ def _find_entry(member_id: str, people: Sequence[PersonEntry]) -> PersonEntry:
 
 
 def _get_others(people: Sequence[PersonEntry], entry: PersonEntry) -> dict[str, CompanyPerson]:
-    """Return those who can take over, by id. A signer needs a name."""
-    return {other.id: other.person for other in people if other is not entry and other.person.name}
+    """Return those who can take over, by id."""
+    return {other.id: other.person for other in people if other is not entry}
 
 
 def _list_choices(people: dict[str, CompanyPerson]) -> list[tuple[str, str]]:
-    return [(entry_id, f"{person.name} · {person.email}") for entry_id, person in people.items()]
+    return [
+        (entry_id, " · ".join(filter(None, (person.name, person.email))))
+        for entry_id, person in people.items()
+    ]
 
 
 def _report_ending(entry: PersonEntry, member_id: str) -> ResponseReturnValue:

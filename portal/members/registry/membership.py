@@ -12,11 +12,14 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.members.invitations.signers import is_current_member
+from portal.members.member_merge import get_company_id
 from portal.members.models import Member, Merged
 
 _BATCH_SIZE: Final = 5_000  # SQLite allows 32,766 parameters.
@@ -42,3 +45,28 @@ def set_has_left(session: Session, act: Actor, *, member_ids: Iterable[str], has
         log.append(session, act, "members:member:left" if has_left else "members:member:restored", row.id, {})
     session.flush()
     return len(changed)
+
+
+def is_former_member(session: Session, member_id: str) -> bool:
+    """Return True if the company has left. A merged record follows its company. Supporters never leave."""
+    return not (
+        is_current_member(session, member_id)
+        or is_current_member(session, get_company_id(session, member_id))
+    )
+
+
+@db.cached_query
+def list_former_ids(session: Session) -> frozenset[str]:
+    """Return the ids of all records for which `is_former_member` is true, in one query."""
+    merged_into = dict(_query_records_with_end(session))
+
+    def has_left(member_id: str) -> bool:
+        return member_id in merged_into and (not (into_id := merged_into[member_id]) or has_left(into_id))
+
+    return frozenset(filter(has_left, merged_into))
+
+
+@db.prepared_query
+def _query_records_with_end() -> sa.Executable:
+    query = sa.select(Member.id, Merged.into_id).outerjoin(Merged, Merged.member_id == Member.id)
+    return query.where(Member.left_at.is_not(None), ~Member.is_supporter)

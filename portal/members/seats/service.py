@@ -76,6 +76,7 @@ def _select_seats(*conditions: sa.ColumnElement[bool]) -> sa.Select[Any]:
         person.c.language,
         person.c.disabled,
         Member.names,
+        Member.left_at,
         verified.verified_at,
         verified.verified_name,
         verified.vouched,
@@ -100,6 +101,8 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
     views = []
     for row in rows:
         granted = frozenset(map(Role, row.roles))
+        has_left = row.left_at is not None and row.ended_at is None  # A merged record's seats have ended.
+        usable = granted & {Role.signatory} if has_left else granted
         authority = row.verified_id and VerifiedAuthority(
             row.verified_id,
             _read_basis(row, "verified"),
@@ -117,7 +120,7 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
                 row.language,
                 row.member_id,
                 row.names,
-                get_effective_roles(granted, authority, name=_get_name_to_check(session, row), at=at),
+                get_effective_roles(usable, authority, name=_get_name_to_check(session, row), at=at),
                 granted,
                 row.title,
                 authority,
@@ -126,6 +129,7 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
                 row.ended_at,
                 row.disabled,
                 row.print_position,
+                has_left,
             )
         )
     return tuple(views)
@@ -236,14 +240,14 @@ def list_member_recipients(session: Session, member_id: str) -> tuple[Recipient,
 def get_active_seats_by_member(
     session: Session, member_ids: Iterable[str], *roles: Role
 ) -> Mapping[str, tuple[SeatView, ...]]:
-    """Return `list_active_seats` for many members in batched queries, omitting members that have none."""
+    """Return `list_active_seats` for many members at once, omitting those that have none or have left."""
     ids = sorted(set(member_ids))
     rows: list[Any] = []
     for start in range(0, len(ids), _BATCH_SIZE):
         rows += _select_by_members(session, tuple(ids[start : start + _BATCH_SIZE]))
     by_member: dict[str, tuple[SeatView, ...]] = {}
     for seat in _build_views(session, rows):
-        if seat.member_id is not None and not seat.rests and (not roles or seat.roles & set(roles)):
+        if seat.member_id and not (seat.rests or seat.has_left) and (not roles or seat.roles & set(roles)):
             by_member[seat.member_id] = (*by_member.get(seat.member_id, ()), seat)
     return by_member
 

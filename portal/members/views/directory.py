@@ -44,7 +44,8 @@ def index() -> ResponseReturnValue:
     signers = _get_signers(ids)
     signatories = db.read(members.find_members_with_signatory, act, member_ids=ids)
     has_other_signer = any(
-        address_key(signers[member.id].email) != address_key(member.contact_email) or not member.contact_name
+        address_key(signers[member.id].email) != address_key(member.contact_email)
+        or (signers[member.id].name and not member.contact_name)
         for member in rows
         if member.id in signers
     )

@@ -38,7 +38,7 @@ class AddSignerForm(StepUpForm):
     typed = ("company", "email")
 
     company = StringField(_l("Company"), validators=[DataRequired(), Length(max=200)])
-    name = StringField(_l("Name"), validators=[DataRequired(), Length(max=200)])
+    name = StringField(_l("Name"), validators=[Length(max=200)])
     email = StringField(
         _l("Email address"), validators=[DataRequired(), Length(max=320)], render_kw={"inputmode": "email"}
     )
@@ -49,7 +49,7 @@ class AddSignerForm(StepUpForm):
 
     def get_signer(self) -> Signer:
         """Return the signer as entered."""
-        return Signer(self.company.data.strip(), self.name.data.strip(), self.email.data.strip())
+        return Signer(self.company.data.strip(), (self.name.data or "").strip(), self.email.data.strip())
 
     def apply_answer(self, match: Match) -> Match:
         """Return *match* with its question answered, unless the answer was about something else."""
@@ -110,7 +110,10 @@ def _copies_colleagues(act: Actor, letter_id: str) -> bool:
 
 
 def _describe_result(match: Match) -> LazyMessage:
-    values = {"company": LocalizedName("—", names=match.names), "name": match.signer.name}
+    values = {
+        "company": LocalizedName("—", names=match.names),
+        "name": match.signer.name or match.signer.email,
+    }
     if match.member:
         return describe_sending(
             msg("The member %(company)s was added. A signature request has been sent to %(name)s.", **values)

@@ -19,6 +19,7 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.members.registry.membership import is_former_member
 from portal.signoffs import preconditions
 from portal.signoffs.answers.entry import (
     get_printed_signer,
@@ -26,6 +27,7 @@ from portal.signoffs.answers.entry import (
     parse_english_title,
     parse_latin_name,
     parse_printed_person,
+    parse_signer_name,
     wants_latin_name,
 )
 from portal.signoffs.answers.history import (
@@ -71,7 +73,7 @@ def check_link_answer(
     """Raise the error that `submit_answer` would raise, as far as a link without a code may know."""
     view = link.round
     assert view is not None  # A draft takes no answers.
-    if link.is_copy:
+    if link.is_copy or is_former_member(session, link.member_id):
         raise Forbidden(msg("Only your company’s signer can sign this letter."))
     if is_answer_recorded(session, view.id, link.member_id, key):
         return  # The response was lost. Lead to the receipt, even if this answer closed the round.
@@ -80,8 +82,11 @@ def check_link_answer(
         view, preconditions.SubmissionRef(), replace(answer["shown"], submission=None)
     )
     approves = answer["decision"] in APPROVALS
+    name = link.name
+    if not name and (approves or answer.get("signer_name", "").strip()):
+        name = parse_signer_name(answer.get("signer_name", ""))
     is_title_optional = link.may_have_title or may_have_signed(view, is_supporter=link.for_supporter)
-    if approves and not is_title_optional and not title.strip():
+    if approves and not (link.name and is_title_optional) and not title.strip():
         raise ValidationError([FieldError("title", msg("Enter your job title."))])
     consents, _ = preconditions.validate_answer_content(
         session,
@@ -94,7 +99,7 @@ def check_link_answer(
     )
     naming = consents.naming if consents else None
     parse_printed_person(view.frame, link.member_id, naming, answer.get("printed_person"))
-    if approves and wants_latin_name(get_printed_signer(view.frame, link.member_id, link.name), view.subject):
+    if approves and wants_latin_name(get_printed_signer(view.frame, link.member_id, name), view.subject):
         parse_latin_name(latin_name)
     parse_english_title(answer.get("english_title", "") if approves else "")
 
@@ -200,7 +205,7 @@ def _has_unseen_details(
         return False
     if not title or get_last_printed_person(session, view.letter_id, member_id):
         return True
-    signer = get_printed_signer(view.frame, member_id, act.person_name)
+    signer = get_printed_signer(view.frame, member_id, answer.get("signer_name") or act.person_name)
     remembered = {
         "latin_name": get_last_latin_name(session, view.letter_id, member_id, signer),
         "english_title": get_last_english_title(session, view.letter_id, member_id, title),

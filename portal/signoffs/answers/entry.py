@@ -25,6 +25,7 @@ from portal.drafting.text.document import check_text
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
 from portal.lib.pdf.text.sequences import remove_joiners
 from portal.members import service as members
+from portal.members.invitations.service import get_invitee_name_error
 from portal.members.names import get_letter_names
 from portal.members.registry.printing import check_printable
 from portal.signoffs.answers.history import get_last_english_title, get_last_latin_name
@@ -139,7 +140,8 @@ def build_own_entry(session: Session, act: Actor, *, frame: Mapping[str, Any]) -
     if _prints_signer(frame, member_id) and act.grant is None:
         seats = members.list_active_seats(session, member_id)
         title = next((dict(seat.title) for seat in seats if seat.person_id == act.person_id), {})
-    signer = act.person_name if act.may(Permission.signoff_place) else ""
+    is_known = act.may(Permission.signoff_place) and not (act.grant and act.grant.needs_name)
+    signer = act.person_name if is_known else ""
     return build_entry(session, frame, member_id, signer, title)
 
 
@@ -165,6 +167,8 @@ def confirm_entry(
     entry = build_own_entry(session, act, frame=frame)
     if shown and entry.digest != shown:
         raise StaleDataError(ENTRY_CHANGED_MESSAGE)
+    if act.grant is not None and act.grant.needs_name:  # The signer has just entered it.
+        entry = replace(entry, signer=get_printed_signer(frame, act.member_id or "", act.person_name))
     if act.grant is not None and authority is not None:
         title = authority["basis"]
     if title and title not in entry.title.values():
@@ -208,6 +212,14 @@ def add_latin_name(
         entered = get_last_latin_name(session, view.letter_id, member_id, signer["name"])
     name = parse_latin_name(entered)
     return {**printed, "signer": {**signer, "latin_name": name}} if name else printed
+
+
+def parse_signer_name(text: str) -> str:
+    """Return the name that the reader of a shared mailbox gave, on one line. Raises `ValidationError`."""
+    name = " ".join(text.split())
+    if error := (get_invitee_name_error(name) if name else msg("Enter your name.")):
+        raise ValidationError([FieldError("signer_name", error)])
+    return name
 
 
 def parse_job_title(text: str, field_name: str = "title", *, is_printed: bool = True) -> str:

@@ -16,7 +16,7 @@ from portal.signoffs.consents import fit_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import APPROVALS, Round, Signoff
 from portal.signoffs.receipts.document import get_printed_person
-from portal.signoffs.requests.models import LETTERS
+from portal.signoffs.requests.models import LETTERS, SignatureRequest
 from portal.signoffs.rounds.queries import get_revision_by_digest
 
 
@@ -101,3 +101,16 @@ def get_last_job_title(session: Session, letter_id: str, member_id: str, person_
     """Return the job title that a person last entered when signing in the letter's case, or ""."""
     rows = (row for row in _list_signatures(session, letter_id, member_id) if row.person_id == person_id)
     return next((row.act["job_title"] for row in rows if "job_title" in row.act), "")
+
+
+def get_last_given_name(session: Session, member_id: str, person_id: str | None) -> str:
+    """Return the name with which a mailbox last signed for the company in any case, or "".
+
+    Only a name that its reader gave counts. One that staff gave may be that of someone who has gone.
+    """
+    unnamed_ids = set(session.scalars(sa.select(SignatureRequest.id).filter_by(member_id=member_id, name="")))
+    query = sa.select(Signoff.act).filter_by(member_id=member_id, person_id=person_id)
+    for document in session.scalars(query.where(Signoff.decision.in_(APPROVALS)).order_by(Signoff.id.desc())):
+        if document["evidence"].get("signature_request", {}).get("id") in unnamed_ids:
+            return str(document["evidence"]["person"]["name"])
+    return ""

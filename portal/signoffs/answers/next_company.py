@@ -58,12 +58,12 @@ def _list_companies(
         return
     roles = mailbox.find_roles(session, act, user, campaign_id=round_.campaign_id, letter_id=round_.letter_id)
     for role in reversed(roles):
-        if role.grant.round_id == round_.id:
+        if role.grant.round_id == round_.id and not role.grant.has_left:
             company = _WaitingCompany(role.member_id, role.member_names, role.grant.request_id, None)
             yield mailbox.act_as(act, role), company
     for seat in (
         () if is_mailbox_session(user.factors) else members.list_person_seats(session, user.person_id)
     ):
-        if seat.member_id and seat.member_names:
+        if seat.member_id and seat.member_names and not seat.has_left:
             signer = replace(act, member_id=seat.member_id, roles=seat.roles, grant=None)
             yield signer, _WaitingCompany(seat.member_id, seat.member_names, None, seat.id)

@@ -87,8 +87,8 @@ def _may_open(session: Session, act: Actor, stage: Stage) -> bool:
 
     A place on the roll or a personal link is enough. An invitation opens a draft that is out for comments.
     """
-    if stage.round or act.grant:
-        return True
+    if stage.round or act.grant or act.has_left:
+        return bool(stage.round) or not act.has_left
     letter = drafting.load_letter(session, stage.letter_id)
     is_circulating = stage.takes_comments and not letter.supplements
     return drafting.may_read_letter(session, act, letter, or_invited=is_circulating)
@@ -115,7 +115,7 @@ def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
     line = lock_roll_entry(session, act, row)
     view = build_round_view(session, row)
     require_open(view, act)
-    if act.is_supporter:
+    if act.is_supporter or act.has_left:
         raise NotFound
     campaigns.ensure_joined(session, act, view.campaign_id, line.member_id)
     return view

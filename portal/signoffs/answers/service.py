@@ -31,6 +31,7 @@ from portal.signoffs.answers.entry import (
     may_print_signer,
     parse_job_title,
     parse_printed_person,
+    parse_signer_name,
 )
 from portal.signoffs.answers.narrowing import narrow_signoff_rows
 from portal.signoffs.consents import Consents, fit_consents, parse_consents
@@ -120,6 +121,7 @@ def submit_signoff(
     company_name: str | None = None,
     job_title: str = "",
     passages: Sequence[str] = (),
+    signer_name: str = "",
 ) -> ReceiptView:
     """Record the member's sign-off, superseding any earlier one, and return the receipt.
 
@@ -132,7 +134,8 @@ def submit_signoff(
     the signer: see `parse_printed_person`. *company_name* is the displayed `digest_name`; None means the
     current name, and "" leaves a corrected name to be confirmed separately. *job_title* is recorded with an
     approval; without it, the letter prints the account's. *passages* are the digests of the passages that
-    the signer was told will stay in the letter.
+    the signer was told will stay in the letter. *signer_name* applies only if the request named nobody, and
+    an approval then requires it.
 
     Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
     or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
@@ -154,6 +157,8 @@ def submit_signoff(
             receipt.signoff, decision, fitted, reason, reservation, None if printed_person is None else other
         )
         return receipt
+    if act.grant and act.grant.needs_name and (decision in APPROVALS or signer_name.strip()):
+        act = replace(act, person_name=parse_signer_name(signer_name))
     authority = require_live_seat(
         session, act, Permission.signoff_place, binding=decision in APPROVALS, frame=row.frame
     )

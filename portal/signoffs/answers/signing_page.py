@@ -19,6 +19,7 @@ from portal.drafting.text import redline
 from portal.drafting.text.document import Document
 from portal.members import service as members
 from portal.members.names import describe_list_position, is_sortable
+from portal.members.registry.membership import is_former_member
 from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.company_names import digest_name, find_name_to_confirm, format_name
@@ -26,6 +27,7 @@ from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_e
 from portal.signoffs.answers.history import (
     get_earlier_consents,
     get_last_english_title,
+    get_last_given_name,
     get_last_job_title,
     get_last_latin_name,
     get_last_printed_person,
@@ -78,6 +80,8 @@ class CompanyData:
     """The number of submitted works by their own consent."""
     job_title: str = ""
     english_title: str = ""
+    given_name: str = ""
+    """The name to offer if the request named nobody."""
     supplement_round_id: str | None = None
     """The round of the supplement in which the company signed this text instead."""
 
@@ -106,13 +110,16 @@ class SigningPage:
     asks_name: bool = False
     is_copy: bool = False
     """Whether the reader is a colleague who is copied, and cannot answer."""
+    has_left: bool = False
+    needs_name: bool = False
+    """Whether the request named nobody, so that the reader must give a name to sign."""
 
     @property
     def signer_name(self) -> str:
         """The name of the company's signer, or an empty string if it has none."""
-        if isinstance(self.request, LinkView) and self.is_copy:
-            return self.request.signer_name
-        return self.request.name if self.request else ""
+        if isinstance(self.request, LinkView):
+            return self.request.signer_name if self.is_copy else self.request.name
+        return (self.request.name or self.request.email) if self.request else ""
 
     @property
     def company_name(self) -> str:
@@ -133,7 +140,7 @@ class SigningPage:
     def is_title_optional(self) -> bool:
         """Whether a link may leave the job title empty, because the company may have given one before."""
         is_known = isinstance(self.request, LinkView) and self.request.may_have_title
-        return (self.own is None and is_known) or self.may_hide_answer
+        return not self.needs_name and ((self.own is None and is_known) or self.may_hide_answer)
 
     @property
     def may_hide_answer(self) -> bool:
@@ -149,6 +156,8 @@ class SigningPage:
     @property
     def offers_latin_name(self) -> bool:
         """Whether the signer can give their name in Latin script as well."""
+        if self.needs_name and (self.entry.style == "signers" or self.entry.is_issuer):
+            return {"ja", "en"} <= set(self.document.languages)
         return wants_latin_name(self.entry.signer, self.document.languages)
 
     @property
@@ -191,6 +200,8 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     may_answer = act.may(Permission.signoff_place) or act.may(Permission.answer_prepare)
     request = requests.list_requests(session, act, round_id=view.id).get(line.member_id)
     job_title, english_title = _suggest_titles(session, act, view, line.member_id, request)
+    needs_name = bool(act.grant and act.grant.needs_name)
+    given_name = get_last_given_name(session, line.member_id, act.person_id) if needs_name else ""
     return SigningPage(
         round=view,
         line=line,
@@ -216,13 +227,20 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             supplement_round_id=find_signed_supplement(session, view, line.member_id),
             job_title=job_title,
             english_title=english_title,
-            latin_name=get_last_latin_name(session, view.letter_id, line.member_id, entry.signer),
+            latin_name=get_last_latin_name(
+                session, view.letter_id, line.member_id, entry.signer or given_name
+            ),
+            given_name=given_name,
             printed_person=get_last_printed_person(session, view.letter_id, line.member_id),
             marked=list_marked_titles(session, view, submission) if submission and is_open else (),
         ),
         is_copy=bool(act.grant and act.grant.is_copy),
+        has_left=act.has_left,
+        needs_name=needs_name,
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
-        asks_name=bool(ballot.acts and find_name_to_confirm(session, view, line.member_id)),
+        asks_name=bool(
+            ballot.acts and not act.has_left and find_name_to_confirm(session, view, line.member_id)
+        ),
     )
 
 
@@ -266,6 +284,7 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
     view = link.round
     assert view is not None  # A draft has a page of its own.
     (line,) = apply_current_names(session, [get_roll_line(session, view.id, link.member_id)])
+    has_left = is_former_member(session, link.member_id)
     return SigningPage(
         round=view,
         line=line,
@@ -277,7 +296,9 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         digests=get_current_digests(view, None),
         is_open=view.accepts_answers(act.at),
         can_answer=view.accepts_answers(act.at)
-        and not (link.is_copy or _joined_by_signing(session, view, line)),
+        and not (link.is_copy or has_left or _joined_by_signing(session, view, line)),
+        has_left=has_left,
+        needs_name=not link.name,
         is_copy=link.is_copy,
     )
 

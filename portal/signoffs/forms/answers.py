@@ -120,6 +120,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
         ],
         validate_choice=False,
     )
+    signer_name = StringField(_l("Your name"), render_kw={"autocomplete": "name"})
     title = StringField(
         _l("Your job title"),
         validators=[Optional(), Length(max=MAX_TITLE)],
@@ -204,6 +205,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
         fields = [
             self.decision,
             *([self.naming, self.works_titles] if self.approves else []),
+            self.signer_name,
             self.title,
             self.english_title,
             self.latin_name,

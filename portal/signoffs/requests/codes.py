@@ -125,7 +125,7 @@ def _open_session(
     session: Session, act: Actor, row: SignatureRequest, factor: Factor
 ) -> identity.SessionGrant:
     person = identity.find_person(session, row.email) or identity.create_person(
-        session, act, email=row.email, name=row.name, language=act.language
+        session, act, email=row.email, name=row.name or row.email.partition("@")[0], language=act.language
     )
     return identity.open_session(session, act, person_id=person.id, factors=[factor])
 

@@ -380,7 +380,7 @@ def _build_requests(
     if act.is_staff and not mailing.is_copy:  # A copy repeats the message that its signer was sent.
         require_shareable(session, mailing.stage.campaign_id, "message", mailing.message, reader_id, act=act)
     for invitee in invitees:
-        person = _validate(session, invitee, mailing)
+        person = _validate(session, act, invitee, mailing)
         candidates = (person and person.language, invitee.language, default_language)
         row = _new_request(
             act,
@@ -401,9 +401,12 @@ def _build_requests(
     return rows
 
 
-def _validate(session: Session, invitee: signers.Invitee, mailing: Mailing) -> identity.PersonView | None:
+def _validate(
+    session: Session, act: Actor, invitee: signers.Invitee, mailing: Mailing
+) -> identity.PersonView | None:
     """Raise `ValidationError` for invalid input, and otherwise return the address's account, if any."""
-    name_error = None if mailing.is_copy else get_invitee_name_error(invitee.name)
+    is_mailbox = act.is_staff and not mailing.for_works and not invitee.name.strip()
+    name_error = None if mailing.is_copy or is_mailbox else get_invitee_name_error(invitee.name)
     errors = {"name": name_error, "email": get_email_error(invitee.email)}
     details = ((key, value, SIGNER_DETAILS[key].max_length) for key, value in get_details(invitee).items())
     for field, text, limit in (("message", mailing.message, MAX_MESSAGE), *details):

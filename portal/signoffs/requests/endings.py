@@ -93,7 +93,7 @@ def _pass_on(
         ended,
         for_works=old.for_works,
         is_copy=old.is_copy,
-        name=person.name or old.name,
+        name=person.name,
         email=person.email,
         email_key=key,
         language=person.language or old.language,

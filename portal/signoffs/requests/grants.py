@@ -32,6 +32,7 @@ from portal.signoffs.requests.stage import Stage
 
 MAX_TITLE = JOB_TITLE.max_length
 """Maximum length of a job title, in characters."""
+_MAX_NAME: Final = 200
 _LIST_PERMISSIONS: Final = (Permission.works_upload, Permission.works_edit, Permission.works_submit)
 
 
@@ -39,7 +40,8 @@ _LIST_PERMISSIONS: Final = (Permission.works_upload, Permission.works_edit, Perm
 class GrantedRole:
     """The member and role that a session may use through a request.
 
-    ``name`` is the person who was asked. A code proves only access to the mailbox, which may be shared.
+    ``name`` is the person who was asked, or else the address. A code proves only access to the mailbox,
+    which may be shared.
     """
 
     grant: RequestGrant
@@ -66,6 +68,9 @@ def find_granted_role(
     stage = case.choose_stage(session, act.at, row, letter_id)
     if stage.assurance is Assurance.strict or not _is_strong_enough(session, row, user, stage):
         return None
+    has_left = links.has_left(session, row.member_id)
+    if has_left and stage.round is None:
+        return None
     grant = RequestGrant(
         row.id,
         stage.round_id,
@@ -76,11 +81,13 @@ def find_granted_role(
         bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, row, stage) if uses_link else None,
         is_copy=row.is_copy,
         denied=_list_denied(session, act, row, stage),
+        has_left=has_left,
+        needs_name=not row.name,
     )
     asked = case.get_letter_request(session, row, stage.letter_id)
     title = asked.title if asked.declared_at else ""
     member_id = get_company_id(session, row.member_id)
-    name = row.name if get_code_request_id(user.factors) else user.person_name
+    name = (row.name or row.email[:_MAX_NAME]) if get_code_request_id(user.factors) else user.person_name
     return GrantedRole(
         grant,
         member_id,

@@ -48,7 +48,7 @@ def find_newer_contacts(session: Session, entries: Iterable[members.MemberView])
     changed_at = {
         member.id: member.contact_changed_at
         for member in entries
-        if member.contact_changed_at and member.contact_name and member.contact_email
+        if member.contact_changed_at and member.contact_email
     }
     if not changed_at:
         return set()

@@ -103,7 +103,7 @@ def correct_details(session: Session, member_id: str, old: CompanyPerson, new: C
         SignatureRequest.name == old.name,
     )
     for row in session.scalars(query.order_by(SignatureRequest.id).with_for_update()).all():
-        row.name = new.name or row.name
+        row.name = new.name
         if new.language != old.language:
             row.language = new.language or row.language
         if new.title != old.title and not (row.for_works or row.declared_at):

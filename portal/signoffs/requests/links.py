@@ -22,6 +22,7 @@ from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.invitations import signers
 from portal.members.member_merge import get_company_id, map_merged_ids
+from portal.members.registry.membership import is_former_member, list_former_ids
 from portal.notifications import outbox
 from portal.signoffs import emails
 from portal.signoffs.models import RollEntry
@@ -54,7 +55,7 @@ class Purpose(Enum):
 
 
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:
-    """Return True unless the request has ended, all its links have expired, or its member has left.
+    """Return True unless the request is not current, or all its links have expired.
 
     Expiry does not apply to the request under which a mailbox session acts, because that uses no link.
     """
@@ -74,8 +75,15 @@ def find_valid_stage(session: Session, act: Actor, row: SignatureRequest) -> Sta
 
 
 def is_current(session: Session, row: SignatureRequest) -> bool:
-    """Return True unless the request has ended or its member has left. Its links may have expired."""
-    return bool(_query_current(session, row.id)) and not has_left(session, row.member_id)
+    """Return True unless the request has ended. Its links may have expired.
+
+    Once a company has left, only its signer's requests to sign remain, so that it can still withdraw.
+    """
+    if not _query_current(session, row.id):
+        return False
+    return not has_left(session, row.member_id) or bool(
+        not row.for_works and get_request_stage(session, row).round
+    )
 
 
 @db.batched_query("id")
@@ -85,9 +93,7 @@ def _query_current() -> sa.Select[str]:
 
 def has_left(session: Session, member_id: str) -> bool:
     """Return True if the company has left the association. Merging its record does not count."""
-    if signers.is_current_member(session, member_id):
-        return False
-    return not signers.is_current_member(session, get_company_id(session, member_id))
+    return is_former_member(session, member_id)
 
 
 def _has_recent_deadline(session: Session, act: Actor, row: SignatureRequest, own: Stage) -> bool:
@@ -193,6 +199,8 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
     found = db.get_row(session, SignatureRequest, request_id) if request_id else None
     linked, own = _require_valid(session, act, found)
     stage = case.choose_stage(session, act.at, linked, letter_id, own=own)
+    if stage.round is None and has_left(session, linked.member_id):
+        raise NotFound
     row = case.get_letter_request(session, linked, stage.letter_id)
     member_id = stage.entry_id or row.member_id
     must_sign_in = bool(list_needing_sign_in(session, [row], stage))
@@ -230,7 +238,7 @@ def _name_signers(session: Session, stage: Stage, rows: Sequence[SignatureReques
     """Return the name of the signer of each member whose colleague is copied by one of *rows*."""
     member_ids = {row.member_id for row in rows if row.is_copy}
     people = list_letter_signers(session, stage.letter_id, member_ids) if member_ids else {}
-    return {member_id: person.person_name for member_id, person in people.items()}
+    return {member_id: person.person_name or mask_email(person.email) for member_id, person in people.items()}
 
 
 def mask_email(email: str) -> str:
@@ -273,6 +281,10 @@ def queue_request_emails(
     purpose: Purpose,
 ) -> None:
     """Email each request with a new link. *signing_in* comes from `list_needing_sign_in`."""
+    former_ids = (
+        list_former_ids(session) if purpose is Purpose.link or any(row.for_works for row in rows) else ()
+    )
+    rows = [row for row in rows if not (row.for_works and row.member_id in former_ids)]
     if not rows:
         return
     member_names = members.member_names(session, [row.member_id for row in rows])
@@ -293,6 +305,7 @@ def queue_request_emails(
             "needs_sign_in": row.id in signing_in,
             "has_answered": purpose is Purpose.link
             and stage.is_open(act.at)
+            and row.member_id not in former_ids
             and not awaits_answer(session, act, row, stage),
             "is_issuer": stage.round is not None and row.member_id in list_issuer_ids(stage.round.frame),
         }

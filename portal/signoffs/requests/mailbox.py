@@ -93,7 +93,7 @@ def _find_recipient(session: Session, email: str) -> _Recipient | None:
         if links.is_current(session, row) and not links.list_needing_sign_in(
             session, [row], get_request_stage(session, row)
         ):
-            return _Recipient(row.email, row.name)
+            return _Recipient(row.email, row.name or row.email.partition("@")[0])
     for member_id, address, name in query_contacts(session, email.lower()):
         if not links.has_stronger_sign_in(session, address, member_id):
             return _Recipient(address, name or address.partition("@")[0])

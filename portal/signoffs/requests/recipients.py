@@ -15,6 +15,7 @@ from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import LinkRecipient
+from portal.members.registry.membership import list_former_ids
 from portal.notifications import outbox
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry
 from portal.signoffs.requests import tokens
@@ -57,7 +58,8 @@ def list_round_recipients(
         signers = _select_member_signers(session, round_id, *unique_ids)
     else:
         signers = _select_round_signers(session, round_id)
-    signers = [row for row in signers if with_copies or not row.is_copy]
+    former_ids = list_former_ids(session) if with_copies and any(row.is_copy for row in signers) else ()
+    signers = [row for row in signers if not row.is_copy or (with_copies and row.member_id not in former_ids)]
     may_have_seats = unique_ids - {row.member_id for row in signers if row.kind == SUPPORTER_KIND}
     recipients = {
         member_id: tuple(

@@ -77,6 +77,11 @@ _DISPUTE_ENDPOINTS: Final = _expand(
     {"correspondence": "index proof response inquire inquiry inquiry_exhibit mandate"}
 )
 """Endpoints for what follows delivery. They close as soon as the campaign is raised to Strict."""
+_FORMER_MEMBER_ENDPOINTS: Final = _expand(_RECORD_ENDPOINTS) - {
+    "signoffs.lift",
+    "signoffs.object_to",
+    "signoffs.confirm_name",
+}
 ALLOWED_ENDPOINTS: Final = _expand(_RECORD_ENDPOINTS) | _SHARED_ENDPOINTS | _DISPUTE_ENDPOINTS
 
 _PARENTS: Final[Mapping[str, tuple[str, str]]] = {
@@ -123,11 +128,20 @@ def _prepare_parent_query(table_name: str, parent: str) -> Callable[[Session, st
     return db.prepared_query(select_parent)
 
 
+def is_open_after_leaving(endpoint: str) -> bool:
+    """Return True if the signer of a company that has left keeps its role there, by request or by seat."""
+    return endpoint in _FORMER_MEMBER_ENDPOINTS | MAILBOX_ENDPOINTS or endpoint.startswith(
+        LINK_ENDPOINT_PREFIX
+    )
+
+
 def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments: Mapping[str, Any]) -> bool:
     """Return True if the endpoint is allowed and every id in the URL belongs to the request's campaign.
 
     Nothing at Strict assurance is in scope: neither such a round, nor a campaign that has been raised to it.
     """
+    if grant.has_left and not is_open_after_leaving(endpoint):
+        return False
     if endpoint.startswith(LINK_ENDPOINT_PREFIX):
         return links.find_request_id(session, arguments.get("token", "")) == grant.request_id
     if endpoint not in (_SUPPORTER_ENDPOINTS if grant.for_supporter else ALLOWED_ENDPOINTS) or not all(

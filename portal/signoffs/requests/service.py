@@ -452,10 +452,11 @@ def _get_current_request(session: Session, token: str, secrets: Secrets) -> Sign
     if request_id is None and secrets:
         _, request_id = tokens.read_download_token(secrets, token)
     old = session.get(SignatureRequest, request_id) if request_id else None
-    if old is not None and not links.has_left(session, old.member_id):
+    if old is not None:
         letter = drafting.load_letter(session, get_letter_id(session, old))
         current = session.scalars(dispatch.select_in_case(session, letter.campaign_id, old.member_id))
         for row in reversed(current.all()):
-            if is_only_for_works(row) == is_only_for_works(old) and dispatch.is_same_person(row, old):
+            is_same = is_only_for_works(row) == is_only_for_works(old) and dispatch.is_same_person(row, old)
+            if is_same and links.is_current(session, row):
                 return case.get_letter_request(session, row, letter.id)
     raise NotFound

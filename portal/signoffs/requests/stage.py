@@ -18,6 +18,7 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
 from portal.members.member_merge import get_company_id
+from portal.members.registry.membership import is_former_member
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Round
@@ -80,8 +81,8 @@ def get_request_stage(session: Session, row: SignatureRequest) -> Stage:
 def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
     """Return the latest round with the member on its roll, unless a draft has been circulated since.
 
-    A supporter never sees a draft. Raises `NotFound` if the member has been shown neither.
-    The caller must check access.
+    A supporter never sees a draft, and none is open to a company that has left. Raises `NotFound` if the
+    member has been shown neither. The caller must check access.
     """
     view = None
     if row := db.first_or_none(_query_latest_round(session, letter_id, member_id)):
@@ -91,6 +92,12 @@ def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
         if view.leads_to_letter:
             return build_round_stage(view)
     letter = drafting.load_letter(session, letter_id)
+    if is_former_member(session, member_id):
+        return (
+            build_round_stage(view)
+            if view
+            else replace(build_draft_stage(session, letter), takes_comments=False)
+        )
     if get_company_id(session, member_id) != member_id:  # Its participation moved in the merge.
         return build_round_stage(view) if view else build_draft_stage(session, letter)
     participant = campaigns.get_participant(session, letter.campaign_id, member_id)
@@ -114,7 +121,9 @@ def lock_stage(session: Session, letter_id: str, member_id: str) -> Stage:
 
 
 def awaits_answer(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> bool:
-    """Return True if the stage is open and the request's company has not answered."""
+    """Return True if the stage is open and the request's company has neither answered nor left."""
+    if is_former_member(session, row.member_id):
+        return False
     return stage.is_open(act.at) and not (
         stage.round and tally.get_member_signoff(session, stage.round.id, row.member_id, act.at)
     )

@@ -25,6 +25,7 @@ from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.members.registry.membership import list_former_ids
 from portal.signoffs import emails, tally, vote_groups
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.dto import ReminderView, RoundView
@@ -268,12 +269,12 @@ def _get_skip_reason(state: _ReminderState, member_id: str, at: datetime) -> str
 def _find_recipients(
     session: Session, act: Actor, round_id: str, member_ids: Collection[str]
 ) -> dict[str, list[members.SeatView] | None]:
-    """Return each member's signatories, or else its managers. Members with neither are omitted.
+    """Return each member's signatories, or else its managers. Those with neither, or that left, are omitted.
 
     The value is None for a member with a signature request: only its signer is reminded, with a link.
     """
     requested = set(member_ids) & set(requests.list_requests(session, act, round_id=round_id))
-    recipients: dict[str, list[members.SeatView] | None] = dict.fromkeys(requested)
+    recipients: dict[str, list[members.SeatView] | None] = dict.fromkeys(requested - list_former_ids(session))
     for member_id, seats in members.get_active_seats_by_member(session, set(member_ids) - requested).items():
         if people := choose_signing_users(seats):
             recipients[member_id] = people

@@ -17,6 +17,7 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.readiness import service as readiness
 from portal.members import service as members
+from portal.members.registry.membership import list_former_ids
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Round, RoundState
@@ -42,7 +43,7 @@ def build_roll(
 
     *include_invited* adds the members that have not answered their invitation. A supplement's roll excludes
     members that signed the original letter (invariant 1). A company that declined is on a follow-up's roll
-    only if staff ask it, through *also*.
+    only if staff ask it, through *also*. One that has left the association is on no new roll.
     """
     states = {"joined", "invited"} if include_invited else {"joined"}
     signed = set(letter.supplements.signed if letter.supplements else ())
@@ -52,7 +53,8 @@ def build_roll(
         if participant.state in states
     }
     participant_ids -= list_excluded_members(session, letter.campaign_id, letter.number)
-    return build_roll_lines(session, letter.campaign_id, sorted({*participant_ids, *also} - signed))
+    member_ids = {*participant_ids, *also} - signed - list_former_ids(session)
+    return build_roll_lines(session, letter.campaign_id, sorted(member_ids))
 
 
 def build_reachable_roll(

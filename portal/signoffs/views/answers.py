@@ -140,6 +140,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
             form.verify_step_up(),
             round_id=round_id,
             title=form.title.data or "",
+            signer_name=form.signer_name.data or "",
             earlier=form.earlier.data or "",
             seen_answer=form.seen_answer.data or "",
             asks_list=bool(form.asks_list.data) and form.works_choice.data != NO_LIST,
@@ -274,6 +275,9 @@ def _prepare_form(page: SigningPage, form: SignoffForm) -> None:
         form.decision.choices = [
             choice for choice in form.decision.choices if choice[0] in SUPPORTER_DECISIONS
         ]
+    if page.needs_name:
+        form.signer_name.flags.required = True
+        form.signer_name.data = form.signer_name.data or (page.own.given_name if page.own else "")
     if page.own and form.entered_latin_name is None:
         form.latin_name.data = page.own.latin_name
     if page.own and form.entered_person is None:

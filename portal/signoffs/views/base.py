@@ -96,7 +96,7 @@ def needs_colleague(round_: RoundView, permission: str) -> bool:
 def takes_part(campaign_id: str) -> bool:
     """Return True if the user can see the whole campaign. A member that left sees only its rounds."""
     act = current_actor()
-    return act.is_staff or db.fetch(campaigns.has_joined, campaign_id, act.member_id)
+    return act.is_staff or (not act.has_left and db.fetch(campaigns.has_joined, campaign_id, act.member_id))
 
 
 @bp.app_template_global()

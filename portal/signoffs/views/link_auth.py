@@ -168,7 +168,12 @@ def find_stored_session() -> StoredSession | None:
         for entry in stored.values():
             is_supporting = is_supporter(session, entry.member_id)
             grant = RequestGrant(
-                entry.request_id, None, entry.campaign_id, entry.letter_id, for_supporter=is_supporting
+                entry.request_id,
+                None,
+                entry.campaign_id,
+                entry.letter_id,
+                for_supporter=is_supporting,
+                has_left=links.has_left(session, entry.member_id),
             )
             if scope.is_in_scope(session, grant, endpoint, arguments):
                 company_id = get_company_id(session, entry.member_id)

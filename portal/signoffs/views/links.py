@@ -171,6 +171,7 @@ def _render_if_unready(link_view: LinkView, token: str, form: LinkForm) -> Respo
                 link_view,
                 key=form.key.data or "",
                 title=form.title.data or "",
+                signer_name=form.signer_name.data or "",
                 latin_name=form.latin_name.data or "",
                 english_title=form.english_title.data or "",
                 printed_person=form.entered_person,

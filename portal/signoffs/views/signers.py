@@ -32,7 +32,7 @@ class SignerForm(StepUpForm):
     permission = Permission.invitation_send
     typed = ("email",)
 
-    name = StringField(_l("Name"), [InputRequired(), Length(max=200)])
+    name = StringField(_l("Name"), [Length(max=200)])
     email = StringField(_l("Email address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
     cases = SelectMultipleField(
         _l("Also replace the current signer for these letters"),
@@ -70,7 +70,7 @@ def request_signer(
                 form.verify_step_up() if any(view.needs_step_up for view in chosen) else act,
                 signers=chosen,
                 member_id=member_id,
-                name=form.name.data,
+                name=form.name.data or "",
                 email=form.email.data,
                 about=form.about,
                 keep_copied=form.keep_copied.data,

@@ -17,6 +17,7 @@ _MAX_COOKIE_BYTES: Final = 3_400
 """A browser drops a cookie of more than 4,096 bytes. The rest is for messages and another code session."""
 _FIELDS: Final = (
     "decision",
+    "signer_name",
     "title",
     "latin_name",
     "english_title",

@@ -450,6 +450,7 @@ BODIES: Mapping[str, BodySource] = {
     "members.invitation": {"answer": "decline", "reason": ""},
     "members.invite": {**_INVITED, "roles": Role.viewer.value},
     "members.invite_contacts": {}, "members.decide_name": {"do": "dismiss"},
+    "members.former": {}, "members.leave": {},
     "members.invite_many": _invite_many,
     "members.invite_staff": {**_INVITED, "roles": Role.auditor.value},
     "members.new": _MEMBER,

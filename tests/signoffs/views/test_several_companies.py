@@ -12,6 +12,7 @@ from portal.identity import service as identity
 from portal.identity.models import SignInSession
 from portal.members import service as members
 from portal.members.invitations.signers import Invitee
+from portal.members.registry.membership import set_has_left
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
@@ -331,6 +332,20 @@ def test_remove_our_name_acts_for_the_company_of_its_tab(site):
     assert (group.names[0] in page.text, group.names[1] in page.text) == (True, False)
     page.press("Remove name")
     assert ["Remove our name" in group.open(n).text for n in (0, 1)] == [False, True]
+
+
+def test_signer_of_a_former_member_downloads_the_letter_and_removes_its_name(site):
+    group = Group(site, open_vote(site.scenario).round.id)
+    issued = issue_open_vote(site.app, site.scenario)
+    db.run(set_has_left, site.scenario.staff, member_ids=site.scenario.member_ids[:1], has_left=True)
+    group.links[0] = f"/sign/{issued.token}"
+    issued.open_link(issued.token, group.client)
+    page = group.open(0).press("Email me a code").enter_code("Continue")
+    assert "View responses" not in page.text
+    assert group.client.get(f"/issues/{issued.issue.id}/public/letter.pdf").data.startswith(b"%PDF")
+    assert follow(page, "All files").status == 200
+    follow(group.open(0), "Remove our name").press("Remove name")
+    assert "Remove our name" not in group.open(0).text
 
 
 def test_each_company_gets_its_own_email_with_its_name_in_the_subject(group):
