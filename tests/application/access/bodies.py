@@ -439,6 +439,8 @@ BODIES: Mapping[str, BodySource] = {
     "members.confirm": {"table": base64.b64encode(_MEMBERS.encode()).decode()},
     "members.edit": _edit_member,
     "desk.add_person": {"email": "copied@member.example"},
+    "desk.correct_person": {"email": "corrected@member.example", "name": "Rin Oda"},
+    "desk.remove_person": {"successor": "nobody"},
     "desk.choose_signer": {"email": "chosen@member.example", "name": "Rin Oda"},
     "members.edit_association": _edit_association,
     "members.assurance": {"level": "strict"}, "members.officer": {"title": "Chair"}, "members.setup": {},

@@ -265,9 +265,9 @@ def test_strict_invites_the_contacts_shown_as_signers(app, staff, member, inbox)
 
 def test_members_hides_unused_columns_and_row_actions_return_to_it(staff, member, token):
     page = staff.get("/members")
-    assert [label for label in ("Category", "Country", "Voting weight", "Signer") if label in page] == [
-        "Category"
-    ]
+    assert [
+        label for label in ("Category", "Country", "Voting weight", "Contact person") if label in page
+    ] == ["Category"]
     path = "/members?category=music"
     assert staff.post(f"/invitations/{read_invitation(token).id}/revoke", page=path, next=path) == path
     assert "nobody to invite" in staff.post("/members/invite", 200, page=path)
