@@ -6,12 +6,14 @@ from unittest.mock import Mock
 import pytest
 
 from portal import db
+from portal.api.auth import tokens
 from portal.api.v1 import members as api
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Permission, Role
 from portal.dashboard import member_merge
 from portal.members import service as members
+from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.registry.membership import is_former_member, list_former_ids, set_has_left
 from portal.members.registry.supporters import create_supporters
 from portal.sending import drafts
@@ -152,7 +154,14 @@ def test_account_keeps_only_the_signers_pages(app, office, role, status):
     )
     client, draft = client_for(app, person.id, seat.id), f"/campaigns/{view.campaign_id}"
     assert client.get(draft).status_code == 200
+    user = replace(office.staff, person_id=person.id, member_id=member_id, roles=seat.roles)
+    feed = db.run(tokens.create_calendar_token, user)
     leave(office)
+    with pytest.raises(tokens.InvalidTokenError):
+        db.read(tokens.resolve_caller, user, secret=feed.secret, kind=tokens.TokenKind.calendar)
+    email = CompanyEmail("notice", db.fetch(members.load_seat, seat.id), {})
+    db.run(email_company, office.staff, "campaigns/invited", [email])
+    assert not office.column("SELECT id FROM message WHERE key = 'notice'")
     assert client.get(draft).status_code == 404
     page = client.get(f"/rounds/{view.id}/sign")
     assert page.status_code == status
