@@ -65,6 +65,7 @@ class MemberView:
     contact_changed_at: datetime | None = None
     """When staff last changed the contact's name or address. None if it is the one first entered."""
     contact_language: str = ""
+    former_names: tuple[str, ...] = ()
 
     @property
     def digest(self) -> str:

@@ -21,6 +21,7 @@ from portal.lib.company_names import get_base_key, get_exact_key, get_legal_key,
 from portal.members import service as members
 from portal.members.contact_language import get_stored_language
 from portal.members.invitations.service import get_invitee_name_error
+from portal.members.registry.name_index import NameIndex, has_name
 from portal.members.registry.validation import get_member_row_errors
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer, is_japanese
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, get_details
@@ -196,13 +197,11 @@ _Index = dict[str, list[members.MemberView]]
 
 
 class _Registry:
-    """Indexes of the members. Former members can be found only by id."""
+    """Indexes of the members. Those that have left can be found only by id or name."""
 
     def __init__(self, entries: Iterable[members.MemberView]) -> None:
         self._by_id = {member.id: member for member in entries}
-        self._by_exact_name = self._index(lambda member: map(get_exact_key, member.names.values()))
-        self._by_legal_name = self._index(lambda member: map(get_legal_key, member.names.values()))
-        self._by_base_name = self._index(lambda member: map(get_base_key, member.names.values()))
+        self._by_name = NameIndex(self._by_id.values())
         self._by_address = self._index(lambda member: [address_key(member.contact_email)])
 
     @cached_property
@@ -226,9 +225,14 @@ class _Registry:
         key, address = get_exact_key(signer.company), address_key(signer.email)
         if not key:
             return self._by_address.get(address, [])
-        by_name = self._by_exact_name.get(key) or self._by_legal_name.get(get_legal_key(signer.company), [])
-        if not (by_name or signer.is_new) and key == get_base_key(signer.company):
-            by_name = self._by_base_name.get(key, [])
+        by_name = self._by_name.find(signer.company)
+        # A merged entry has left too, and the member that was kept usually has a similar name.
+        if by_name and by_name[0].left_at and (signer.is_new or self.find_similar(signer, ())):
+            by_name = []
+        if signer.is_new:
+            by_name = [member for member in by_name if has_name(member, signer.company)]
+        elif not by_name and key == get_base_key(signer.company):
+            by_name = self._by_name.find_namesakes(signer.company)
         return [member for member in by_name if address_key(member.contact_email) == address] or by_name
 
     def find_similar(self, signer: Signer, listed: Collection[str]) -> list[members.MemberView]:

@@ -17,7 +17,7 @@ from flask import Request
 from werkzeug.exceptions import BadRequest, RequestEntityTooLarge
 from werkzeug.formparser import FormDataParser
 
-MAX_FORM_FIELDS: Final = 10_000
+MAX_FORM_FIELDS: Final = 30_000  # The preview of an import has a field for each company and each person.
 _URLENCODED: Final = "application/x-www-form-urlencoded"
 _STRAY_PERCENT: Final = re.compile(rb"%(?![0-9A-Fa-f]{2})")
 _MAX_LENIENT_BYTES: Final = 100_000

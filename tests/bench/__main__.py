@@ -26,6 +26,7 @@ PARTS = (
     "catalogue",
     "pages",
     "sending",
+    "member_import",
     "rehearsal",
     "letters",
     "finished_pdf",

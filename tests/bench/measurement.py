@@ -19,6 +19,7 @@ class Goal(StrEnum):
     signoff = "A sign-off by link and code"
     layout = "A letter in the current layout"
     sending = "“Send for signature” to 2,000 companies"
+    member_import = "Importing 2,000 companies with three people each"
     rehearsal = "Whole `rehearse`, 360 members: time and memory"
     short_letter = "Letter of 36 members, warm"
     long_letter = "Letter with 10,000 rows"

@@ -637,7 +637,7 @@ def test_duplicate_corporate_number_error_identifies_existing_member(scenario):
         ("株式会社第１社", True),
         ("COMPANY 1, INC.", True),
         ("company 1, inc", True),
-        ("第1社株式会社", False),
+        ("第1社株式会社", True),
         ("Company 1 Holdings, Inc.", False),
         ("Company", False),
         ("", False),

@@ -223,8 +223,7 @@ def test_member_import_preview_flags_duplicate_names(staff, pair):
         "/members/import", data={"csrf_token": token, "file": (BytesIO(table.encode()), "members.csv")}
     )
     assert response.status_code == 200
-    assert response.text.count(">Duplicate name<") == 1  # mizuki exists, so it is shown as a change
-    assert "1 row has the same name as an existing member" in response.text
+    assert response.text.count("This member already appears on line 2.") == 1
 
 
 def test_invite_page_suggests_affiliate_users_to_staff_only(app, staff, pair):

@@ -39,7 +39,7 @@ def test_pasted_contact_fills_signers(app, office):
     site, acme = Site(app, office), office.members["Acme, Inc."]
     assert "Either paste a list" in site.post(office.staff, "/members/import", 422).text
     preview = site.post(office.staff, "/members/import", 200, lines=LINE).text
-    assert "<ins>Bob Ray</ins>" in preview
+    assert "Bob Ray" in preview
     fields = lxml.html.fromstring(preview).get_element_by_id("import").fields
     site.post(
         office.staff,
@@ -127,5 +127,5 @@ def test_request_to_the_contact_is_in_the_imported_language(office, contact, exp
 def test_preview_shows_languages(app, office):
     lines = f"Company\tEmail\tLanguage\nAcme, Inc.\t{BOB}\tJapanese\nKumo Ltd\t{EVE}\t日本語"
     preview = Site(app, office).post(office.staff, "/members/import", 200, lines=lines).text
-    assert "<ins>ja</ins>" in preview
-    assert "<td>Japanese</td>" in preview
+    rows = lxml.html.fromstring(preview).find_class("import-company")
+    assert ["Japanese" in row.text_content() for row in rows] == [True, True]

@@ -20,6 +20,7 @@ _READING: Final = re.compile(r"(?i)フリガナ|ふりがな|カナ|かな|ﾌ�
 MEMBERSHIP: Final = re.compile(
     r"(?i)yes|no|y|n|true|false|full|regular|associate|active|.{0,3}会員|はい|いいえ|\W"
 )
+YES_OR_NO: Final = re.compile(r"(?i)yes|no|y|n|true|false|はい|いいえ|\W")
 _ACCESS_ROLE: Final = re.compile(r"(?i)manager( of seats)?|editor|owner|officer")
 """Job titles that may also be roles in an application."""
 
@@ -78,7 +79,7 @@ class ContactMatcher(HeadingMatcher):
                 matches[position] = []  # "Name" is the company's. The reader guesses that, with a notice.
             elif best.key in _NAME_KEYS and best.exactness < Exactness.partial and _mostly(_is_name, values):
                 names.append(column)
-            elif best.key == company and all(map(MEMBERSHIP.fullmatch, values)):
+            elif _holds_flags(best.key, company, values):
                 matches[position] = []
             elif not matches[position] and _is_role_with_job_titles(headings[position], values):
                 matches[position] = [HeadingMatch(Exactness.weak, 0, "title")]
@@ -93,6 +94,13 @@ class ContactMatcher(HeadingMatcher):
         return matches
 
 
+def _holds_flags(key: str, company: str, values: Sequence[str]) -> bool:
+    """Return True if a column that is headed like a name only says yes or no, or a type of membership."""
+    if key in _NAME_KEYS:
+        return all(map(YES_OR_NO.fullmatch, values))
+    return key == company and all(map(MEMBERSHIP.fullmatch, values))
+
+
 def _mostly(test: Callable[[str], bool], values: Sequence[str]) -> bool:
     return sum(map(test, values)) >= MIN_FIT_RATIO * len(values)
 
@@ -105,7 +113,7 @@ def _is_role_with_job_titles(heading: str, values: Sequence[str]) -> bool:
 
 
 def _is_name(text: str) -> bool:
-    return any(map(str.isalpha, text)) and not has_address(text)
+    return any(map(str.isalpha, text)) and not (has_address(text) or YES_OR_NO.fullmatch(text))
 
 
 def _find_owner(email: _Column, names: Sequence[_Column]) -> Person:

@@ -42,7 +42,7 @@ def clean_person(person: CompanyPerson) -> CompanyPerson:
     person = CompanyPerson(person.email.strip(), person.name.strip(), person.title.strip(), person.language)
     problems = [
         FieldError(str(problem.where).removeprefix("contact_"), problem.sentence)
-        for problem in get_member_row_errors(_with_contact(MemberRow(names={}), person))
+        for problem in get_member_row_errors(with_contact(MemberRow(names={}), person))
         if str(problem.where).startswith("contact_")
     ]
     if not person.email and (problem := get_email_error("")):
@@ -151,7 +151,8 @@ def _require_room(count: int) -> None:
         raise ValidationError([FieldError("colleagues", message)])
 
 
-def _with_contact(row: MemberRow, person: CompanyPerson) -> MemberRow:
+def with_contact(row: MemberRow, person: CompanyPerson) -> MemberRow:
+    """Return the row with *person* as its contact."""
     return replace(
         row,
         contact_email=person.email,
@@ -163,7 +164,7 @@ def _with_contact(row: MemberRow, person: CompanyPerson) -> MemberRow:
 
 def _store_contact(session: Session, act: Actor, member: Member, person: CompanyPerson) -> None:
     view = member_view(member)
-    row = _with_contact(MemberRow.from_view(view), person)
+    row = with_contact(MemberRow.from_view(view), person)
     edit_member(session, act, member_id=member.id, row=row, shown=view.digest, require_reading=False)
 
 

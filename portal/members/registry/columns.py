@@ -10,8 +10,9 @@ from portal.core.i18n.messages import msg
 from portal.lib.contacts.fields import LANGUAGE_FIELD, NAME_FIELDS, TITLE_FIELDS
 from portal.lib.tables.schema import TableField, TableSchema
 from portal.members.registry import cells
+from portal.members.registry.marks import MembersMatcher
 
-MAX_ROWS: Final = 5_000
+MAX_ROWS: Final = 10_000
 MAX_BYTES: Final = 4 << 20
 
 _JAPANESE_NAMES: Final = (
@@ -85,8 +86,8 @@ _FIELDS: Final = (
         "name_en", msg("Legal name (Latin script)"),
         (*ENGLISH_NAME_HEADINGS, "company name", "company", "organization name", "organisation name",
          "organization", "organisation", "account name", "business name", "corporate name", "entity name",
-         "member company", "member name", "publisher name", "studio name", "employer", "firma",
-         "firmenname", "unternehmen", "société", "entreprise", "raison sociale", "empresa"),
+         "member company", "member name", "publisher name", "studio name", "employer", "current employer",
+         "firma", "firmenname", "unternehmen", "société", "entreprise", "raison sociale", "empresa"),
         ("publisher", "studio", "firm", "name", "member"),
     ),
     TableField(
@@ -119,7 +120,9 @@ _FIELDS: Final = (
     ),
     *(replace(part, key=f"contact_{part.key}") for part in NAME_FIELDS[1:]),
     TableField(
-        "contact_title", msg("Job title"), ("contact title", "contact job title", "job title", "役職"),
+        "contact_title", msg("Job title"),
+        ("contact title", "contact job title", "job title", "your job title", "professional title", "役職",
+         "担当者役職", "担当者役職名", "ご担当者役職"),
         TITLE_FIELDS[0].synonyms, TITLE_FIELDS[0].accepts,
     ),
     TableField(
@@ -154,10 +157,25 @@ _FIELDS: Final = (
         ("legal_name", "name in original script", "現地語名", "現地語の名称", "原語名",
          "legal name in another script", "その他の言語の正式名称", "その他の文字による正式名称"),
     ),
+    TableField(
+        "status", msg("Membership status"),
+        ("membership status", "member status", "status", "会員ステータス", "会員状態", "会員状況", "在籍状況",
+         "ステータス", "状態"),
+    ),
+    TableField(
+        "contact_mark", msg("Signs or is copied"), ("signs or is copied", "contact type", "署名者・CCの別"),
+        repeats=True,
+    ),
+    TableField(
+        "copied", msg("Addresses to copy"), ("addresses to copy", "cc email", "cc", "CCのメールアドレス"),
+        repeats=True,
+    ),
 )
 # fmt: on
 
-MEMBERS_SCHEMA: Final = TableSchema("members", _FIELDS, (("name_en", "name_ja"),), MAX_ROWS, MAX_BYTES)
+MEMBERS_SCHEMA: Final = TableSchema(
+    "members", _FIELDS, (("name_en", "name_ja"),), MAX_ROWS, MAX_BYTES, matcher=MembersMatcher
+)
 
 COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
     field.key: (*field.synonyms, *field.weak_synonyms) for field in _FIELDS

@@ -67,7 +67,7 @@ def add_contact_columns(
         if key in keys
         and position not in fixed
         and keys[key] not in fixed.values()
-        and any(source.grid.columns[position])
+        and any(source.grid.columns[position][layout.header_row + 1 :])
     }
     if found.items() <= current.items():
         return table

@@ -1,15 +1,14 @@
-"""Preview and apply the import of a members table.
+"""Compare a members table with the registry, and import all of it or nothing. Pages use `review`.
 
-A row matches a member by code, then by corporate number, then by LEI. A row without a code also matches
-the only member with its name or names. Columns and members missing from the file are left unchanged: an
-import never deletes. Neither does an invalid cell or a placeholder replace a stored value.
+A row matches a member by code, then by corporate number, then by LEI, and then by a name, unless they have
+different identifiers. Columns and members missing from the file are left unchanged: an import never deletes.
+Neither does an invalid cell or a placeholder replace a stored value.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import astuple, dataclass, field, replace
 
 from sqlalchemy.orm import Session
 
@@ -18,18 +17,22 @@ from portal.core.digest import digest_of
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.identity.people.email_addresses import address_key
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
+from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.service import replace_colleagues
 from portal.members.registry import service as registry
 from portal.members.registry import spreadsheet
 from portal.members.registry.cells import clean_cell
 from portal.members.registry.columns import MEMBERS_SCHEMA
-from portal.members.registry.export import ExportableMember, get_member_cells
+from portal.members.registry.companies import IDENTIFIERS, SheetCompany, list_differing_identifiers
+from portal.members.registry.export import get_member_cells
+from portal.members.registry.name_index import NameIndex, has_name
+from portal.members.registry.review_people import update_person
 from portal.members.registry.saved_columns import get_saved_columns, save_columns
 from portal.members.registry.validation import MEMBER_FIELDS, MemberRow, get_member_row_errors, member_row
-
-_MembersByKey = Mapping[tuple[str, ...], MemberView]
 
 
 @dataclass(frozen=True)
@@ -49,11 +52,13 @@ class ImportLine:
     row: MemberRow
     member: MemberView | None = None
     changes: tuple[MemberFieldChange, ...] = ()
+    colleagues: tuple[CompanyPerson, ...] = ()
+    """All the colleagues that the member would have, if a column of copies changes them."""
 
     @property
     def outcome(self) -> str:
         """``new``, ``changed`` or ``same``."""
-        return "new" if self.member is None else "changed" if self.changes else "same"
+        return "new" if self.member is None else "changed" if self.changes or self.colleagues else "same"
 
 
 @dataclass(frozen=True)
@@ -70,7 +75,14 @@ class ImportPlan:
     def digest(self) -> str:
         """A digest of each row and the entry it would replace."""
         return digest_of(
-            [[get_member_cells(line.row), line.member and line.member.digest] for line in self.lines]
+            [
+                [
+                    get_member_cells(line.row),
+                    line.member and line.member.digest,
+                    *(list(astuple(one)) for one in line.colleagues),
+                ]
+                for line in self.lines
+            ]
         )
 
 
@@ -78,45 +90,145 @@ def plan_import(
     session: Session, act: Actor, *, data: bytes | str, choices: ImportChoices | None = None
 ) -> ImportPlan:
     """Read a members table, using the saved columns, and compare it with the registry. Read-only."""
-    require_permission(act, Permission.member_import)
-    saved = get_saved_columns(session, MEMBERS_SCHEMA.name)
-    parsed = spreadsheet.read_members_csv(data, replace(choices or ImportChoices(), saved_columns=saved))
-    existing = registry.list_members(session, act, with_left=True)
-    members_by_key = {
-        key: member
-        for member in sorted(existing, key=lambda member: member.left_at is None)
-        for key in _get_match_keys(member)
-    }
-    members_by_names = _index_by_unique_names(existing)
-    country, lines = registry.get_default_country(session), []
-    for number, row, specified in zip(parsed.lines, parsed.rows, parsed.specified, strict=True):
-        member = next((members_by_key[key] for key in _get_match_keys(row) if key in members_by_key), None)
-        # A missing or unusable code must not create the member again.
-        if (
-            member is None
-            and "slug" not in specified
-            and ("slug" in parsed.columns or not _get_identifiers(row))
-        ):
-            member = members_by_names.get(_get_names_key(row))
-        entry = row if "country" in specified else replace(row, country=country)
-        columns = _choose_columns(row, specified, member, has_addresses="contact_email" in parsed.columns)
-        lines.append(_plan_line(number, entry, columns, member))
-    matched_ids = {line.member.id for line in lines if line.member}
-    absent = tuple(member for member in existing if member.id not in matched_ids and member.left_at is None)
-    conflicts = list(_find_conflicts(lines, members_by_key))
-    failed = {number for number, _ in conflicts}
-    report = replace(
-        parsed.report,
-        imported=parsed.report.imported - len(failed),
-        failed=parsed.report.failed + len(failed),
-        # The registry may have the readings that the file lacks.
-        notices=(
-            *(notice for notice in parsed.report.notices if notice.code != spreadsheet.MISSING_READINGS),
-            *spreadsheet.report_missing_readings(line.row for line in lines),
-        ),
+    return Comparison(session, act, data, choices or ImportChoices()).plan()
+
+
+class Comparison:
+    """A parsed members table, and indexes of the registry to compare it with."""
+
+    def __init__(self, session: Session, act: Actor, data: bytes | str, choices: ImportChoices) -> None:
+        require_permission(act, Permission.member_import)
+        saved = get_saved_columns(session, MEMBERS_SCHEMA.name)
+        self.parsed = spreadsheet.read_members_csv(data, replace(choices, saved_columns=saved))
+        self.members = registry.list_members(session, act, with_left=True)
+        self.colleagues = list_colleagues(session)
+        self.index = NameIndex(self.members)
+        self._country = registry.get_default_country(session)
+        self._by_identifier = {
+            (key, clean_cell(key, value)): member
+            for member in self.members
+            for key in IDENTIFIERS
+            if (value := getattr(member, key))
+        }
+
+    def find_by_identifier(self, row: MemberRow) -> MemberView | None:
+        """Return the member that has the row's code, or else its corporate number or LEI."""
+        return next(
+            filter(None, (self._by_identifier.get((key, getattr(row, key))) for key in IDENTIFIERS)), None
+        )
+
+    def find_taken(self, row: MemberRow, member: MemberView | None) -> list[str]:
+        """Return the fields in which the row has an identifier of a member other than *member*."""
+        return [
+            key
+            for key in IDENTIFIERS
+            if self._by_identifier.get((key, getattr(row, key)), member) is not member
+        ]
+
+    def find_by_name(self, row: MemberRow, matched_ids: Collection[str]) -> list[MemberView]:
+        """Return the member that best fits the row's names, or several if nothing tells them apart."""
+        coded = self.find_by_identifier(row)
+        hits = {member.id: member for name in row.names.values() for member in self.index.find(name)}
+        ranks = {
+            key: (
+                member is not coded,
+                member.left_at is not None,
+                is_renamed(row, member),
+                member.names != row.names,
+                address_key(member.contact_email) != address_key(row.contact_email),
+            )
+            for key, member in hits.items()
+        }
+        best_rank = min(ranks.values(), default=())
+        best = [hits[key] for key, rank in ranks.items() if rank == best_rank]
+        if len(best) > 1 and not any(best_rank[1:]):  # Exact duplicates are exported in this order.
+            return [next((member for member in best if member.id not in matched_ids), best[0])]
+        return best
+
+    def find_holders(self, name: str) -> list[MemberView]:
+        """Return the current members whose current name this is."""
+        return [member for member in self.index.find(name) if not member.left_at and has_name(member, name)]
+
+    def find_known_names(self, row: MemberRow, member: MemberView) -> set[str]:
+        """Return the fields in which the row only respells a name of the member, or has a former one."""
+        return {
+            f"name_{language}"
+            for language, name in row.names.items()
+            if language in member.names and has_name(member, name, or_had=True)
+        }
+
+    def with_country(self, company: SheetCompany) -> MemberRow:
+        """Return the company's row, with the association's country unless it specifies one."""
+        return company.row if "country" in company.specified else replace(company.row, country=self._country)
+
+    def find_errors(self, line: ImportLine) -> Iterator[FieldError]:
+        """Yield the errors that appear only when an updated member is compared with the others."""
+        member, place = line.member, f"line {line.line}, column"
+        if not (member and line.changes):
+            return
+        for problem in get_member_row_errors(line.row, require_reading=False):
+            yield FieldError(f"{place} {problem.where}", problem.sentence)
+        taken = {key: getattr(line.row, key) for key in self.find_taken(line.row, member)}
+        for language, name in line.row.names.items():
+            if not has_name(member, name) and self.find_holders(name):
+                taken[f"name_{language}"] = name
+        for key, value in taken.items():
+            yield FieldError(f"{place} {key}", msg("“%(value)s” belongs to another member.", value=value))
+
+    def plan(self) -> ImportPlan:
+        """Return the import that nobody decides row by row."""
+        parsed, lines = self.parsed, []
+        first_lines: dict[str, int] = {}
+        conflicts: dict[int, list[FieldError]] = {}
+        for company in parsed.companies:
+            line, number = self._plan_company(company, first_lines), company.line
+            lines.append(line)
+            errors = list(self.find_errors(line))
+            if line.member and (first := first_lines.setdefault(line.member.id, number)) != number:
+                message = msg("This member already appears on line %(line)s.", line=first)
+                errors.insert(0, FieldError(f"line {number}", message))
+            if errors:
+                conflicts[number] = errors
+        report = replace(
+            parsed.report,
+            imported=parsed.report.imported - len(conflicts),
+            failed=parsed.report.failed + len(conflicts),
+            # The registry may have the readings that the file lacks.
+            notices=(
+                *(notice for notice in parsed.report.notices if notice.code != spreadsheet.MISSING_READINGS),
+                *spreadsheet.report_missing_readings(line.row for line in lines),
+            ),
+        )
+        absent = tuple(one for one in self.members if one.id not in first_lines and one.left_at is None)
+        problems = (*parsed.problems, *(problem for errors in conflicts.values() for problem in errors))
+        return ImportPlan(tuple(lines), absent, problems, parsed.ignored, report)
+
+    def _plan_company(self, company: SheetCompany, matched_ids: Collection[str]) -> ImportLine:
+        row, specified = self.with_country(company), company.specified
+        member = self.find_by_identifier(row)
+        if member is None and len(hits := self.find_by_name(row, matched_ids)) == 1:
+            differing = list_differing_identifiers(row, MemberRow.from_view(hits[0]))
+            if not (differing or is_renamed(row, hits[0])):
+                member = hits[0]
+                specified -= self.find_known_names(row, member)
+        columns = _choose_columns(
+            row, specified, member, has_addresses="contact_email" in self.parsed.columns
+        )
+        line = plan_line(company.line, row, columns, member)
+        stored = {address_key(one.email): one for one in self.colleagues.get(member.id, ())} if member else {}
+        wanted = dict(stored)
+        for person in company.copied:
+            if (key := address_key(person.email)) != address_key(line.row.contact_email):
+                wanted[key] = update_person(stored.get(key), person)
+        is_unchanged = wanted == stored or (member and member.left_at)
+        return line if is_unchanged else replace(line, colleagues=tuple(wanted.values()))
+
+
+def is_renamed(row: MemberRow, member: MemberView) -> bool:
+    """Return True if the row would replace a name of the member with one that it never had."""
+    return any(
+        key in member.names and not has_name(member, name, or_had=True) for key, name in row.names.items()
     )
-    problems = (*parsed.problems, *(problem for _, problem in conflicts))
-    return ImportPlan(tuple(lines), absent, problems, parsed.ignored, report)
 
 
 def save_import_columns(session: Session, act: Actor, *, columns: Mapping[str, str | None]) -> None:
@@ -148,49 +260,23 @@ def apply_import(
     require_permission(act, Permission.member_import)
     if plan.problems:
         raise ValidationError(plan.problems)
-    if (shown or any(line.changes for line in plan.lines)) and shown != plan.digest:
+    if (shown or any(line.outcome == "changed" for line in plan.lines)) and shown != plan.digest:
         raise StaleDataError(msg("The member list has changed since the preview. Preview the import again."))
-    return tuple(
-        registry.edit_member(
-            session,
-            act,
-            member_id=line.member.id,
-            row=line.row,
-            shown=line.member.digest,
-            require_reading=False,
+    return tuple(_apply_line(session, act, line) for line in plan.lines if line.outcome != "same")
+
+
+def _apply_line(session: Session, act: Actor, line: ImportLine) -> MemberView:
+    row = line.row
+    member = line.member or registry.create_member(session, act, row=row, require_reading=False)
+    if line.colleagues:
+        replace_colleagues(
+            session, act, member_id=member.id, people=line.colleagues, contact_email=row.contact_email
         )
-        if line.member
-        else registry.create_member(session, act, row=line.row, require_reading=False)
-        for line in plan.lines
-        if line.outcome != "same"
+    if not line.changes:
+        return member
+    return registry.edit_member(
+        session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
     )
-
-
-def _get_identifiers(entry: ExportableMember) -> list[tuple[str, ...]]:
-    """Return the member's unique identifiers."""
-    return [(name, value) for name in ("slug", "corporate_number", "lei") if (value := getattr(entry, name))]
-
-
-def _get_match_keys(entry: ExportableMember) -> list[tuple[str, ...]]:
-    """Return the keys by which a member is matched, most reliable first."""
-    identifiers = [(name, clean_cell(name, value)) for name, value in _get_identifiers(entry)]
-    return [*identifiers] if entry.slug else [*identifiers, _get_names_key(entry)]
-
-
-def _get_names_key(entry: ExportableMember) -> tuple[str, ...]:
-    return ("names", *sorted(clean_cell("name_en", name) for name in entry.names.values()))
-
-
-def _index_by_unique_names(members: Sequence[MemberView]) -> _MembersByKey:
-    """Index the current members by all their names and by each one, leaving out those that are shared."""
-    current = [
-        (key, member)
-        for member in members
-        if member.left_at is None
-        for key in {_get_names_key(member)} | {("names", name) for name in _get_names_key(member)[1:]}
-    ]
-    counts = Counter(key for key, _ in current)
-    return {key: member for key, member in current if counts[key] == 1}
 
 
 def _choose_columns(
@@ -210,10 +296,10 @@ def _choose_columns(
     )
 
 
-def _plan_line(
+def plan_line(
     number: int, row: MemberRow, specified: frozenset[str], member: MemberView | None
 ) -> ImportLine:
-    # An entry that was merged into another is never updated.
+    """Return the changes to the *specified* fields. A member that has left or was merged is never updated."""
     if member is None or member.left_at is not None:
         return ImportLine(number, row, member)
     before, imported = get_member_cells(member), get_member_cells(row)
@@ -229,23 +315,3 @@ def _plan_line(
     return ImportLine(
         number, member_row(after, weight=int(after["weight"]), default_country=""), member, changes
     )
-
-
-def _find_conflicts(
-    lines: Sequence[ImportLine], members_by_key: _MembersByKey
-) -> Iterator[tuple[int, FieldError]]:
-    """Yield the errors that appear only when the file is compared with the registry, with their lines."""
-    first_lines: dict[str, int] = {}
-    for import_line in lines:
-        number, member = import_line.line, import_line.member
-        if member and first_lines.setdefault(member.id, number) != number:
-            message = msg("This member already appears on line %(line)s.", line=first_lines[member.id])
-            yield number, FieldError(f"line {number}", message)
-        if not import_line.changes:
-            continue
-        for problem in get_member_row_errors(import_line.row, require_reading=False):
-            yield number, FieldError(f"line {number}, column {problem.where}", problem.sentence)
-        for column, value in _get_identifiers(import_line.row):
-            if members_by_key.get((column, value), member) != member:
-                message = msg("“%(value)s” belongs to another member.", value=value)
-                yield number, FieldError(f"line {number}, column {column}", message)

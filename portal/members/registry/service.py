@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import unicodedata
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
@@ -28,6 +27,7 @@ from portal.members.registry import validation
 
 # --- Association ---
 from portal.members.registry.cells import find_member_country
+from portal.members.registry.name_index import NameIndex
 
 
 def get_association(session: Session) -> AssociationView:
@@ -165,6 +165,7 @@ def member_view(row: Member) -> MemberView:
         row.contact_title,
         row.contact_changed_at,
         row.contact_language,
+        tuple(row.former_names or ()),
     )
 
 
@@ -278,12 +279,6 @@ def enqueue_rename_job(session: Session, act: Actor, member_id: str) -> None:
     queue.enqueue_job(session, MEMBER_RENAMED_JOB, key, {"member_id": member_id}, act.at)
 
 
-def _get_name_key(name: str) -> tuple[str, ...]:
-    """Normalize a name for comparison. Abbreviated legal forms, such as ㈱ and (有), are spelled out."""
-    text = unicodedata.normalize("NFKC", name)
-    return normalization.to_written_forms(text.replace("(株)", "株式会社").replace("(有)", "有限会社"))
-
-
 class DuplicateMemberError(Conflict):
     """A code or identifier already belongs to the member ``member_id``."""
 
@@ -295,14 +290,15 @@ class DuplicateMemberError(Conflict):
 def find_members_by_name(
     session: Session, act: Actor, *, names: Iterable[str], besides: str | None = None
 ) -> tuple[MemberView, ...]:
-    """Return members with one of *names*, ignoring character width, case, punctuation and ㈱ abbreviations.
+    """Return the members that `NameIndex` finds for one of *names*, with any legal form.
 
     Two companies can share a name, so the user is warned and decides. *besides* is a member ID to exclude.
     """
     require_permission(act, Permission.member_read)
-    by_name = _index_by_name(session)
-    matches = {row.id: row for name in names for row in by_name.get(_get_name_key(name), ())}
-    return tuple(member_view(row) for row in matches.values() if row.id != besides)
+    index = NameIndex(list_members(session, act, with_left=True))
+    merged_ids = set(session.scalars(sa.select(Merged.member_id)))
+    matches = {one.id: one for name in names for one in (*index.find(name), *index.find_namesakes(name))}
+    return tuple(one for one in matches.values() if one.id != besides and one.id not in merged_ids)
 
 
 def find_import_name_clashes(
@@ -310,23 +306,14 @@ def find_import_name_clashes(
 ) -> Mapping[int, MemberView]:
     """Map indexes of import *rows* to existing members with the same name but a different code or none."""
     require_permission(act, Permission.member_import)
-    by_name = _index_by_name(session)
+    index = NameIndex(list_members(session, act))
     return {
-        index: member_view(row)
-        for index, import_row in enumerate(rows)
-        for name in reversed([*import_row.names.values()])
-        for row in by_name.get(_get_name_key(name), ())
-        if import_row.slug is None or row.slug != import_row.slug
+        position: member
+        for position, row in enumerate(rows)
+        for name in reversed([*row.names.values()])
+        for member in index.find(name)
+        if row.slug is None or member.slug != row.slug
     }
-
-
-def _index_by_name(session: Session) -> Mapping[tuple[str, ...], list[Member]]:
-    index: dict[tuple[str, ...], list[Member]] = {}
-    query = sa.select(Member).where(Member.left_at.is_(None)).order_by(Member.reading, Member.id)
-    for row in session.scalars(query):
-        for key in {_get_name_key(name) for name in row.names.values()} - {()}:
-            index.setdefault(key, []).append(row)
-    return index
 
 
 def _validate_row(row: validation.MemberRow, *, require_reading: bool = True) -> None:

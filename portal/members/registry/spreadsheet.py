@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
@@ -13,6 +12,7 @@ from babel import Locale
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, msg_plural, multilingual_message
 from portal.lib.company_names import get_base_key, get_exact_key
+from portal.lib.contacts.addresses import has_address
 from portal.lib.contacts.columns import MEMBERSHIP
 from portal.lib.contacts.fields import COMPANY_HEADINGS
 from portal.lib.spreadsheets.notices import Notice
@@ -31,8 +31,15 @@ from portal.members.registry.columns import (
     MEMBERS_SCHEMA,
     READING_HEADINGS,
 )
+from portal.members.registry.companies import CompanyList, SheetCompany
 from portal.members.registry.contact_columns import add_contact_columns, find_contacts, iter_member_cells
-from portal.members.registry.validation import MemberRow, get_member_country_codes, lacks_reading
+from portal.members.registry.marks import read_mark
+from portal.members.registry.validation import (
+    MEMBER_FIELDS,
+    MemberRow,
+    get_member_country_codes,
+    lacks_reading,
+)
 
 MISSING_READINGS: Final = "missing-readings"
 """The code of the notice that `report_missing_readings` gives."""
@@ -53,14 +60,16 @@ class ParsedMembersFile:
     report: ImportReport = field(default_factory=ImportReport)
     specified: tuple[frozenset[str], ...] = ()
     """For each row, the fields that it specifies. Its other fields hold defaults."""
+    companies: tuple[SheetCompany, ...] = ()
+    """For each row, all the people and statuses that the file gives for its company."""
 
 
 def read_members_csv(data: bytes | str, choices: ImportChoices | None = None) -> ParsedMembersFile:
-    """Parse a members table of up to 5,000 rows, pasted or in any format that the import pipeline reads.
+    """Parse a members table of up to 10,000 rows, pasted or in any format that the pipeline reads.
 
     Each error names the file's own line number and header. A row with an invalid name or weight, or one that
-    repeats another, is left out of ``rows``. Any other invalid cell is ignored, with a warning in ``report``.
-    Of several people at one company, the first is the contact and the others are reported as skipped.
+    contradicts another, is left out of ``rows``. Any other invalid cell is ignored, with a warning.
+    Of several people at one company, the marked or first one is the contact. The rest are skipped.
     """
     if len(data) > MAX_BYTES:
         message = msg("The file must be %(n)s MB or smaller.", n=MAX_BYTES >> 20)
@@ -72,6 +81,10 @@ def read_members_csv(data: bytes | str, choices: ImportChoices | None = None) ->
         return ParsedMembersFile(problems=(FieldError(f"line {error.line or 1}", error.sentence),))
     if table.missing:
         message = msg("No column of member names was found. Give that column the heading “Company name”.")
+        if table.layout.header_row < 0 and any(has_address(text) for row in table.layout.top for text in row):
+            message = msg(
+                "No companies were found. Put each person on a line that starts with their company."
+            )
         parsed = ParsedMembersFile(
             problems=(FieldError("line 1", message),), report=table.build_report(failed=len(table.lines))
         )
@@ -103,13 +116,16 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
     questions = tuple(_ask_about_unknown_words(table, answers))
     answers = {question.key: question.answer for question in questions}
     detect_language = not has_heading(table, "name_en", ENGLISH_NAME_HEADINGS)
-    valid: dict[int, tuple[MemberRow, frozenset[str]]] = {}
+    is_export = table.layout.headings[:11] == MEMBER_FIELDS[:11]
+    found = CompanyList(one_per_row=is_export)
+    used: dict[int, tuple[SheetCompany, str]] = {}
     problems: list[FieldError] = []
     warnings: list[CellIssue] = []
     unused: list[SkippedRow] = []
-    seen: dict[tuple[str, str], int] = {}
+    entries = ((*entry, None) for entry in table.iter_rows()) if is_export else iter_member_cells(table)
     parsed = cells.ParsedRow()
-    for index, (line, texts, address_warning) in enumerate(iter_member_cells(table)):
+    for index, (line, texts, address_warning) in enumerate(entries):
+        status, mark, copied = (texts.pop(key, "") for key in ("status", "contact_mark", "copied"))
         if issue := table.row_errors.get(index):
             problems.append(
                 FieldError(f"line {line}" + (issue.column and f", column {issue.column}"), issue.message)
@@ -126,31 +142,31 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
         if address_warning:
             warnings.append(CellIssue(line, table.heading("contact_email"), address_warning))
         row = parsed.build_member_row()
-        first_line = seen.get(_get_name_identifier(row), 0)
-        if not parsed.errors and first_line in valid and _is_colleague(row, valid[first_line][0]):
-            reason = msg("A member has one contact. The one on line %(line)s is used.", line=first_line)
-            unused.append(SkippedRow(line, reason, ", ".join(filter(None, texts.values()))))
-        elif line in valid:
+        if line in used:
             problems.append(FieldError(f"line {line}", msg("Enter one email address on each line.")))
-        elif errors := parsed.errors or dict(_find_duplicates(row, line, seen)):
+        elif errors := parsed.errors or dict(found.find_conflicts(row)):
             problems += [
                 FieldError(f"line {line}, column {_get_heading(table, key)}", message)
                 for key, message in errors.items()
             ]
         else:
-            # An empty cell clears neither the country nor the language in which the contact joined.
-            valid[line] = (
-                row,
-                frozenset(
-                    key
-                    for key, text in parsed.values.items()
-                    if text or key not in {"country", "contact_language"}
-                ),
-            )
-            warnings += [
-                CellIssue(line, table.heading(key), message) for key, message in parsed.warnings.items()
-            ]
-    rows = tuple(row for row, _ in valid.values())
+            company = found.find_or_add(line, row)
+            used[line] = company, ", ".join(filter(None, texts.values()))
+            role = read_mark(mark, table.heading("contact_mark"))
+            company.add_row(line, parsed.values, role, cells.clean_cell("status", status))
+            issues = [*parsed.warnings.items(), *(("copied", text) for text in company.add_copied(copied))]
+            warnings += [CellIssue(line, table.heading(key), message) for key, message in issues]
+    unused += [
+        SkippedRow(
+            line,
+            msg("A member has one contact. The one on line %(line)s is used.", line=company.contact_line),
+            text,
+        )
+        for line, (company, text) in used.items()
+        if line != company.contact_line
+    ]
+    companies = tuple(found.companies)
+    rows = tuple(company.row for company in companies)
     report = table.build_report(
         failed=len(table.lines) - len(rows) - len(unused),
         warnings=warnings,
@@ -159,8 +175,14 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
     )
     skipped = tuple(sorted((*report.skipped, *unused), key=lambda row: row.line))
     report = replace(report, imported=len(rows), skipped=skipped)
-    specified = tuple(keys for _, keys in valid.values())
-    return ParsedMembersFile(rows, tuple(valid), tuple(problems), report=report, specified=specified)
+    return ParsedMembersFile(
+        rows,
+        tuple(company.line for company in companies),
+        tuple(problems),
+        report=report,
+        specified=tuple(company.specified for company in companies),
+        companies=companies,
+    )
 
 
 def _get_heading(table: MappedTable, key: str) -> str:
@@ -200,34 +222,6 @@ def _list_options(key: str) -> dict[str, LazyMessage]:
     }
 
 
-def _get_name_identifier(row: MemberRow) -> tuple[str, str]:
-    name = " / ".join(unicodedata.normalize("NFKC", name).casefold() for _, name in sorted(row.names.items()))
-    return "name_ja" if "ja" in row.names else "name_en", name
-
-
-def _is_colleague(row: MemberRow, first: MemberRow) -> bool:
-    """Return True if two rows differ only in their contact."""
-    contact = {
-        key: getattr(first, key)
-        for key in ("contact_name", "contact_title", "contact_email", "contact_language")
-    }
-    return row != first and replace(row, **contact) == first
-
-
-def _find_duplicates(
-    row: MemberRow, line: int, seen: dict[tuple[str, str], int]
-) -> Iterator[tuple[str, LazyMessage]]:
-    """Yield the field and an error for each identifier that is in *seen*, and add the others to it."""
-    for key, value in (
-        ("slug", row.slug),
-        ("corporate_number", row.corporate_number),
-        ("lei", row.lei),
-        _get_name_identifier(row),
-    ):
-        if value and (first_line := seen.setdefault((key, value), line)) != line:
-            yield key, msg("“%(value)s” already appears on line %(line)s.", value=value, line=first_line)
-
-
 # --- Column mapping. Rosters mix companies with contact people, so "Name" and フリガナ can be either ---
 
 _PERSON_HEADING: Final = re.compile("担当|代表者|氏名")
@@ -236,6 +230,8 @@ _PERSON_HEADING: Final = re.compile("担当|代表者|氏名")
 def read_members_table(data: bytes | str, choices: ImportChoices) -> MappedTable:
     """Open a members table and map its columns, unless the user has mapped them. Raises `ReadError`."""
     source = open_source(data, MEMBERS_SCHEMA, choices)
+    if person_first := _map_person_first(source, choices):
+        return person_first
     contacts = find_contacts(data, source, choices)
     if contacts and _are_company_names([row.values["name"] for row in contacts.rows]):
         contacts = None
@@ -255,6 +251,32 @@ def read_members_table(data: bytes | str, choices: ImportChoices) -> MappedTable
     if contacts and contacts.report.header_row == table.layout.header_row:
         return add_contact_columns(source, table, contacts, choices)
     return table
+
+
+def _map_person_first(source: Table, choices: ImportChoices) -> MappedTable | None:
+    """Map a list without a header in which the legal forms show that the company follows the person."""
+    columns = [column or [""] for column in source.grid.columns]
+    companies = [position for position, column in enumerate(columns) if _are_company_names(column)]
+    emails = [position for position, column in enumerate(columns) if has_address(column[0])]
+    companies = [position for position in companies if position not in emails]
+    if not (companies and emails) or 0 in {*companies, *emails} or not any(map(str.isalpha, columns[0][0])):
+        return None
+    if _has_header(source, choices):
+        return None
+    fields = {0: "contact_name", companies[0]: "name_en", emails[0]: "contact_email"}
+    if len(columns) == 4:
+        fields = dict.fromkeys(range(4), "contact_title") | fields
+    table = map_table(source, MEMBERS_SCHEMA, replace(choices, columns=choices.columns or fields))
+    return table if choices.columns else _report_guess(table, companies[0])
+
+
+def _report_guess(table: MappedTable, position: int) -> MappedTable:
+    message = msg(
+        "Column %(column)s appears to contain member names. Check the header row and column mapping.",
+        column=position + 1,
+    )
+    notices = (*table.layout.notices, Notice("guessed-column", message))
+    return replace(table, layout=replace(table.layout, guessed=frozenset({position}), notices=notices))
 
 
 def _has_header(source: Table, choices: ImportChoices) -> bool:
@@ -318,14 +340,7 @@ def _find_name_column(source: Table, table: MappedTable, choices: ImportChoices)
                 header = 0
             fields[position] = "name_en"
             table = map_table(source, MEMBERS_SCHEMA, replace(choices, header_row=header, columns=fields))
-            message = msg(
-                "Column %(column)s appears to contain member names. Check the header row and column mapping.",
-                column=position + 1,
-            )
-            notices = (*table.layout.notices, Notice("guessed-column", message))
-            return replace(
-                table, layout=replace(table.layout, guessed=frozenset({position}), notices=notices)
-            )
+            return _report_guess(table, position)
     return table
 
 

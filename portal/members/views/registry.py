@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import base64
+from collections import Counter
 from dataclasses import replace
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import service as members
@@ -18,6 +19,7 @@ from portal.members.forms.registry import (
     MemberForm,
     MemberImportForm,
 )
+from portal.members.registry.review import Decisions, apply_review, review_import
 from portal.members.registry.validation import get_member_row_errors
 from portal.members.views.base import bp
 from portal.web.access import route
@@ -102,6 +104,14 @@ def edit(member_id: str) -> ResponseReturnValue:
 # --- Import ---
 
 _PASTED = "text:"
+_OPTION_LABELS = {
+    "add": msg("Add"),
+    "update": msg("Update this member"),
+    "out": msg("Leave out"),
+    "signs": msg("Signs"),
+    "copied": msg("Is copied"),
+    "remove": msg("Remove"),
+}
 
 
 @route(bp, "/members/import", Permission.member_import, methods=["GET", "POST"])
@@ -110,7 +120,7 @@ def import_() -> ResponseReturnValue:
     is_reread = "table" in request.form and not request.files.get("file")
     form = MemberImportForm(formdata=None) if is_reread else MemberImportForm()
     if not is_reread and not form.validate_on_submit():
-        return render_template("members/import.html", form=form, plan=None), form.status_code
+        return render_template("members/import.html", form=form, review=None), form.status_code
     if is_reread:
         data = _decode_table(request.form["table"])
         form.lines.data = data if isinstance(data, str) else ""
@@ -123,38 +133,52 @@ def import_() -> ResponseReturnValue:
         choices = read_import_choices(request.form, schema)
     except ValidationError as error:
         choices, errors = previous, tuple(error.problems)
-    plan = db.read(members.plan_import, act, data=data, choices=choices)
-    if not plan.report.fields and choices != previous:
+    # Decisions name lines, which mean nothing in another sheet.
+    decisions = _read_decisions() if choices.columns or choices.file == previous.file else Decisions()
+    review = db.read(review_import, act, data=data, choices=choices, decisions=decisions)
+    if not review.report.fields and choices != previous:
         # The chosen encoding or sheet is unreadable. Keep the controls on the page, to choose another.
-        choices, errors = previous, plan.problems
-        plan = db.read(members.plan_import, act, data=data, choices=choices)
-    if choices.columns not in (None, previous.columns) and plan.lines:
+        choices, errors = previous, review.problems
+        review = db.read(review_import, act, data=data, choices=choices, decisions=decisions)
+    if choices.columns not in (None, previous.columns) and review.companies:
         # Save only corrections: a vague heading that was right here must not outrank a better one later.
         detected = db.read(members.plan_import, act, data=data, choices=replace(choices, columns=None)).report
         corrections = {
             position: key
-            for position, (key, default) in enumerate(zip(plan.report.fields, detected.fields, strict=True))
+            for position, (key, default) in enumerate(zip(review.report.fields, detected.fields, strict=True))
             if key != default
         }
-        columns = get_chosen_columns(plan.report, replace(choices, columns=corrections))
+        columns = get_chosen_columns(review.report, replace(choices, columns=corrections))
         db.run(members.save_import_columns, act, columns=columns)
-    new_lines = [line for line in plan.lines if line.member is None]
-    table = _encode_table(data) if plan.report.fields else ""
+    table = _encode_table(data) if review.report.fields else ""
+    outcomes = Counter(company.outcome for company in review.companies)
+    persons = [entry for company in review.companies for entry in company.people.entries]
     return render_template(
         "members/import.html",
         form=form,
-        plan=plan,
+        review=review,
+        decisions=decisions,
         errors=errors,
-        preview=ImportPreview(plan.report, schema, choices) if table else None,
+        preview=ImportPreview(review.report, schema, choices) if table else None,
         carry={"table": table},
-        new=new_lines,
-        absent_by_email={
-            member.contact_email.lower(): member for member in plan.absent if member.contact_email
-        },
+        doubtful=[company for company in review.companies if company.notes or company.people.error],
+        clear=[company for company in review.companies if not (company.notes or company.people.error)],
+        outcomes=outcomes,
+        only_adds=outcomes["new"] and not outcomes["changed"],
+        can_copy=decisions.copy_all
+        or any(one.role.default == "out" and not one.was_removed for one in persons),
+        has_listed_people=any(one.stored for one in persons),
+        labels={option: label.render(act.language) for option, label in _OPTION_LABELS.items()},
         fields=MemberForm(formdata=None),
-        name_clashes=db.read(members.find_import_name_clashes, act, rows=[line.row for line in new_lines]),
-        confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=plan.digest),
-    ), 422 if plan.problems or errors else 200
+        confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=review.plan_digest),
+    ), 422 if errors or (review.problems and not review.companies) else 200
+
+
+def _read_decisions() -> Decisions:
+    """Read the preview's controls. A default is sent as an empty value, so it can follow other changes."""
+    form, current = request.form, set(request.form.getlist("current"))
+    statuses = {status: status in current for status in form.getlist("status")}
+    return Decisions(form.to_dict(), statuses, set(form.getlist("left")), "copy_all" in form)
 
 
 def _encode_table(data: bytes | str) -> str:
@@ -174,23 +198,30 @@ def _decode_table(text: str) -> bytes | str:
 
 @route(bp, "/members/import/confirm", Permission.member_import, methods=["POST"])
 def confirm() -> ResponseReturnValue:
-    """Import the previewed file atomically."""
+    """Apply the preview's decisions. A request without them imports all rows or none."""
     form = ConfirmMemberImportForm()
     if not form.validate_on_submit():
         return redirect(url_for("members.import"), 303)
     if has_changed_settings(request.form, members.MEMBERS_SCHEMA):
         flash_message(SETTINGS_CHANGED)
         return redirect(url_for("members.import"), 307)  # 307 repeats the POST with the new settings.
-    imported = db.run(
-        members.import_members,
-        current_actor(),
-        data=_decode_table(form.table.data),
-        shown=form.shown.data,
-        choices=read_import_choices(request.form, members.MEMBERS_SCHEMA),
-    )
+    act, data = current_actor(), _decode_table(form.table.data)
+    choices = read_import_choices(request.form, members.MEMBERS_SCHEMA)
+    if shown := request.form.get("reviewed"):
+        try:
+            count = db.run(
+                apply_review, act, data=data, choices=choices, decisions=_read_decisions(), shown=shown
+            )
+        except (StaleDataError, ValidationError):
+            flash_message(
+                msg("Nothing has been imported yet. Check the updated preview, then confirm again.")
+            )
+            return import_()
+    else:
+        count = len(db.run(members.import_members, act, data=data, shown=form.shown.data, choices=choices))
     message = msg_plural(
         "%(n)s member added or updated.",
         "%(n)s members added or updated.",
-        len(imported),
+        count,
     )
     return flash_and_redirect(message, "members.index")

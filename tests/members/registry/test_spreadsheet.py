@@ -60,6 +60,7 @@ def test_member_csv_is_parsed_in_any_encoding_delimiter_and_line_ending(encoding
 @pytest.mark.integration
 def test_every_heading_synonym_maps_to_its_column():
     values = {"country": "JP", "kind": "company", "contact_email": "a@a.example", "name_ja": "楓"}
+    values["copied"] = "b@a.example"
     for column, headings in COLUMNS.items():
         for heading in headings:
             name = "" if column in {"name_en", "name_ja"} else ",name_en"
@@ -108,7 +109,7 @@ def test_member_csv_errors_name_line_and_column(rows, where):
         (b"\xff\xff\xff", "line 1"),
         ((HEADER + 'a,"A Inc.,,,music,JP,\n').encode(), "line 2"),
         (b"x" * (5 << 20), "line 1"),
-        (("name_en\n" + "A\n" * 5_002).encode(), "line 5002"),
+        (("name_en\n" + "A\n" * 10_002).encode(), "line 10002"),
     ],
 )
 def test_unreadable_member_file_gives_one_error_and_no_rows(data, where):

@@ -5,6 +5,7 @@ import io
 import re
 from datetime import UTC, datetime
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -117,7 +118,7 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
     assert "くも玩具株式会社" in staff.get("/members")
     assert "unchanged" in upload(CSV, 200)
     text = upload(CSV.replace(",JP,", ",FR,"), 200)
-    assert "<del>JP</del></td><td><ins>FR</ins>" in text
+    assert "<del>JP</del> <ins>FR</ins>" in text
     form = {
         name: text.split(f'name="{name}"')[1].split('value="')[1].split('"')[0] for name in ("table", "shown")
     }
@@ -131,8 +132,30 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
     )
 
 
+def test_import_with_a_changed_status_is_previewed_again_with_its_decisions(staff):
+    def submit(page, **changes):
+        form = lxml.html.fromstring(page).get_element_by_id("import")
+        data = {}
+        for name, value in form.form_values():
+            data.setdefault(name, []).append(value)
+        return staff.client.post(form.action, data=data | changes).text
+
+    lines = "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active"
+    page = staff.client.post(
+        "/members/import", data={"csrf_token": staff.token("/members/import"), "lines": lines}
+    ).text
+    page = submit(page, current=["Active", "Lapsed"], **{"company-4": "out"})
+    PageValidator(page)
+    assert "Nothing has been imported yet" in page
+    submit(page)
+    assert {one.names["en"] for one in db.read(members.list_members, system_actor(NOW))} == {
+        "Otter Ltd",
+        "Wren Ltd",
+    }
+
+
 def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
-    data = "Rights holder,Email\nÉtoile Films,\n".encode("cp1252")
+    data = "Rights holder,contact_email\nÉtoile Films,\n".encode("cp1252")
 
     def send(status, previous="", path="/members/import", **fields):
         hidden = re.findall(r'name="(table|shown|import-state)"[^>]*? value="([^"]*)"', previous)

@@ -1,0 +1,111 @@
+"""Recognize the columns of a members table that mark people and memberships, and read them. No I/O."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from enum import IntEnum
+from typing import Final
+
+from portal.lib.contacts.columns import YES_OR_NO
+from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
+from portal.members.registry.cells import clean_cell
+
+
+class Mark(IntEnum):
+    """What a sheet says about a person. The best signer sorts first."""
+
+    signer = 0
+    main = 1
+    none = 2
+    billing = 3
+    copied = 4
+
+
+_MARKS: Final = {
+    Mark.signer: re.compile(r"(?i)(is |authori[sz]ed )?sign(er|atory|s)\??|署名(権?者)?"),
+    Mark.main: re.compile(r"(?i)(is.?)?(main|primary|key)(.?(contact|rep\w*))?\??|主担当者?|(代表)?窓口"),
+    Mark.copied: re.compile(r"(?i)cc|cop(y|ied)( in)?\??|写し"),
+    Mark.billing: re.compile(r"(?i)(billing|accounts|invoices?)( contact| payable)?|経理|請求先?"),
+}
+_YES: Final = re.compile(r"(?i)y(es)?|true|x|1|[○〇◯●◎✓✔]|はい")
+_NO: Final = re.compile(r"(?i)no?|false|0|[-×]|いいえ")
+_ENDED: Final = re.compile(
+    r"(?i)\b(lapsed|dropped|expired|resigned|suspended|terminated|cancell?ed|inactive|former|non.?member)\b"
+    r"|退会|休会|除名|脱退|非会員"
+)
+_NOT_CURRENT: Final = re.compile(r"(?i)\b(left|not|prospect\w*|applicant|archived|deceased|withdrawn)\b")
+_COPIED_COLUMN: Final = re.compile(r"copied_(\d+)_(email|name|title|language)")
+_COPIED_PARTS: Final = ("email", "name", "title", "language")
+"""Each line of a merged cell of the field ``copied`` has these parts, separated by tabs."""
+
+
+def read_mark(text: str, heading: str = "") -> Mark:
+    """Return the best mark on the lines of a cell. "Yes" stands for the column's *heading*."""
+    words = [heading if _YES.fullmatch(word) else word for word in map(str.strip, re.split("[\n,;]", text))]
+    marks = (mark for mark, pattern in _MARKS.items() if any(map(pattern.fullmatch, words)))
+    return next(marks, Mark.none)
+
+
+def looks_current(status: str) -> bool:
+    """Guess whether a status means a current member. The preview shows the guess."""
+    return not (
+        _ENDED.search(status) or _NOT_CURRENT.search(status) or (status != "-" and _NO.fullmatch(status))
+    )
+
+
+class MembersMatcher(HeadingMatcher):
+    """Match the columns of a members table by their values as well as their headings."""
+
+    def match_columns(
+        self, headings: Sequence[str], above: Sequence[str], samples: Sequence[Sequence[str]]
+    ) -> list[list[HeadingMatch]]:
+        """Find the marks, and leave out empty columns, row numbers and Yes/No under a name's heading."""
+        columns = super().match_columns(headings, above, samples)
+        for position, (heading, values) in enumerate(zip(headings, samples, strict=True)):
+            matches = columns[position]
+            if self.is_ignored(heading) or any(match.exactness is Exactness.saved for match in matches):
+                continue
+            if key := _detect_field(heading, values, matches):
+                columns[position] = [HeadingMatch(Exactness.exact, 99, key)]
+            elif values:
+                columns[position] = [match for match in matches if not _is_ruled_out(match, values)]
+            elif any(samples) and heading not in self.fields:  # A field's own key can clear its values.
+                columns[position] = []
+        return columns
+
+    def merge_columns(self, headings: Sequence[str], columns: list[Sequence[str]]) -> list[Sequence[str]]:
+        """Join the columns of each copied colleague, and replace "Yes" with its column's heading."""
+        people: dict[str, dict[str, Sequence[str]]] = {}
+        merged: list[Sequence[str]] = []
+        for heading, column in zip(headings, columns, strict=True):
+            if match := _COPIED_COLUMN.fullmatch(heading):
+                people.setdefault(match[1], {})[match[2]] = column
+            else:
+                merged.append([heading if _YES.fullmatch(text.strip()) else text for text in column])
+        for parts in people.values():
+            rows = zip(*(parts.get(key, [""] * len(columns[0])) for key in _COPIED_PARTS), strict=True)
+            merged.append(["\t".join(clean_cell("", text) for text in row).rstrip("\t") for row in rows])
+        return merged
+
+
+def _detect_field(heading: str, values: Sequence[str], matches: Sequence[HeadingMatch]) -> str | None:
+    if _COPIED_COLUMN.fullmatch(heading):
+        return "copied"
+    if not values:
+        return None
+    if all(_YES.fullmatch(text) or _NO.fullmatch(text) for text in values):
+        return "contact_mark" if read_mark(heading) is not Mark.none else None
+    if any(match.exactness < Exactness.partial for match in matches):
+        return None
+    if 2 * sum(read_mark(text) in {Mark.signer, Mark.main, Mark.copied} for text in values) >= len(values):
+        return "contact_mark"
+    return "status" if any(map(_ENDED.fullmatch, values)) else None
+
+
+def _is_ruled_out(match: HeadingMatch, values: Sequence[str]) -> bool:
+    if match.key == "slug" and match.exactness is Exactness.weak:  # "ID" and 番号 often only count the rows.
+        return all(text.isdecimal() and len(text) < 6 for text in values) and min(map(int, values)) <= len(
+            values
+        )
+    return "name" in match.key and any(map(str.isalpha, values)) and all(map(YES_OR_NO.fullmatch, values))

@@ -1,0 +1,261 @@
+"""Staff decide each company and person of a sheet. The defaults never change a company's identity."""
+
+from dataclasses import replace
+
+import pytest
+import sqlalchemy as sa
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+
+from portal import db
+from portal.core.errors import StaleDataError, ValidationError
+from portal.core.permissions import Role
+from portal.lib.tables.choices import ImportChoices
+from portal.members import service as members
+from portal.members.models import EndedAccess
+from portal.members.people import service as people
+from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.registry.membership import set_has_left
+from portal.members.registry.review import Decisions, apply_review, review_import
+from tests.conftest import make_actor
+
+pytestmark = pytest.mark.usefixtures("database")
+
+STAFF = make_actor(Role.case_manager)
+IDA, BO = "ida@otter.example", "bo@otter.example"
+HEAD = "Company,Contact,Email"
+OTTER = f"{HEAD}\nOtter Films Ltd,Ida Voss,{IDA}\n"
+
+
+def preview(text, **decisions):
+    return db.read(
+        review_import, STAFF, data=text.encode(), choices=ImportChoices(), decisions=Decisions(**decisions)
+    )
+
+
+def load(text, shown=None, **decisions):
+    options = {"choices": ImportChoices(), "decisions": Decisions(**decisions)}
+    return db.run(apply_review, STAFF, data=text.encode(), shown=shown or preview(text).digest, **options)
+
+
+def list_members():
+    return {member.names["en"]: member for member in db.read(members.list_members, STAFF)}
+
+
+def otter_people():
+    """Return the signer, the colleagues and the addresses whose access has ended."""
+    member = list_members()["Otter Films Ltd"]
+    copied = [person.email for person in db.fetch(list_colleagues).get(member.id, [])]
+    return (
+        member.contact_email,
+        copied,
+        db.fetch(lambda session: list(session.scalars(sa.select(EndedAccess.email_key)))),
+    )
+
+
+def rename_otter(name):
+    member = list_members()["Otter Films Ltd"]
+    row = replace(members.MemberRow.from_view(member), names={"en": name})
+    db.run(members.edit_member, STAFF, member_id=member.id, row=row, shown=member.digest)
+
+
+COMPANIES = ("Alder", "Birch", "Press A", "Press B")
+SPELLINGS = ("{} Ltd", "{} Ltd.", "{}, Limited", "{} LTD")
+
+
+@settings(max_examples=15, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@given(
+    heading=st.sampled_from(["ID", "番号", "Member ID", "Notes"]),
+    rows=st.lists(st.tuples(st.sampled_from(COMPANIES), st.sampled_from(SPELLINGS)), min_size=1, max_size=6),
+)
+def test_shuffled_renumbered_and_respelled_sheet_changes_no_identity(heading, rows):
+    """The examples share one registry, like the imports of successive years."""
+
+    def identities():
+        return {
+            one.id: (one.names["en"].replace(",", "").rpartition(" ")[0], one.contact_email)
+            for one in db.read(members.list_members, STAFF)
+        }
+
+    def address(name):
+        return f"legal@{name.replace(' ', '').lower()}.example"
+
+    before = identities()
+    lines = [f'{n},"{form.format(name)}",Sam Vale,{address(name)}' for n, (name, form) in enumerate(rows, 1)]
+    load("\n".join([f"{heading},{HEAD}", *lines]))
+    after = identities()
+    assert before.items() <= after.items()
+    assert len(set(after.values())) == len(after)
+    assert all(email == address(name) for name, email in after.values())
+    assert heading == "Member ID" or {name for name, _ in rows} <= {name for name, _ in after.values()}
+
+
+@pytest.mark.parametrize("heading", ["ID", "Member ID"])
+def test_company_added_to_a_numbered_sheet_takes_nobodys_place(heading):
+    load(f"{heading},Company\n1,Birch Ltd\n2,Cedar Ltd")
+    before = {name: member.id for name, member in list_members().items()}
+    load(f"{heading},Company\n1,Alder Ltd\n2,Birch Ltd\n3,Cedar Ltd")
+    after = {name: member.id for name, member in list_members().items()}
+    assert after == before | {"Alder Ltd": after["Alder Ltd"]}
+
+
+def test_program_cannot_give_a_member_the_name_of_another():
+    load("Code,Company\n1,Birch Ltd\n2,Cedar Ltd")
+    data = b"Code,Company\n2,Birch Limited"
+    with pytest.raises(ValidationError):
+        db.run(
+            members.import_members,
+            STAFF,
+            data=data,
+            shown=db.read(members.plan_import, STAFF, data=data).digest,
+        )
+
+
+@pytest.mark.parametrize("row", ["o,Wren Books Ltd,", ",Otter Films GmbH,", f",Wren Books Ltd,{IDA}"])
+def test_another_name_or_legal_form_is_a_question(row):
+    load(f"Code,Company,Email\no,Otter Films Ltd,{IDA}")
+    text = f"Code,Company,Email\n{row}"
+    (company,) = preview(text).companies
+    assert (company.action.options, len(company.notes), company.renames) == (
+        ("add", "update", "out"),
+        1,
+        True,
+    )
+    assert load(text) == 0
+    load(text, choices={"company-2": "update"})
+    assert list(list_members()) == [row.split(",")[1]]
+
+
+def test_spellings_and_new_codes_make_no_second_member():
+    load(f"{OTTER}Otter Films Ltd.,Bo Li,{BO}\nOTTER FILMS LIMITED,,")
+    load("Member ID,Company\nM7,Otter Films Limited")
+    assert [(name, member.slug) for name, member in list_members().items()] == [("Otter Films Ltd", "M7")]
+
+
+def test_former_name_finds_the_member_unless_it_is_a_current_name():
+    load(OTTER)
+    rename_otter("Lutra Ltd")
+    assert load(OTTER) == 0
+    other = db.run(members.create_member, STAFF, row=members.MemberRow({"en": "Otter Films Ltd"}))
+    assert preview(OTTER).companies[0].member.id == other.id
+
+
+def test_faulty_and_repeated_rows_do_not_stop_the_others():
+    text = f"{OTTER},Kit Vale,kit@post.example\nOtter Films Ltd,Ida Voss,{IDA}"
+    assert [problem.where for problem in preview(text).problems] == ["line 3, column Company"]
+    assert load(text) == 1
+
+
+@pytest.mark.parametrize(
+    ("text", "copied"),
+    [
+        (
+            f"Company,Contact First Name,Contact Last Name,Contact Email,Primary Contact\nX,Bo,Li,{BO},No\nX,Ida,Voss,{IDA},Yes",
+            [],
+        ),
+        (f"{HEAD},Role\nX,Bo Li,{BO},cc\nX,Ida Voss,{IDA},Signatory", [BO]),
+        (f"{HEAD},Signer,CC\nX,Bo Li,{BO},,x\nX,Ida Voss,{IDA},x,", [BO]),
+        (f"{HEAD},CC\nX,Ida Voss,{IDA},{BO}", [BO]),
+        (f"{HEAD}\nX,Accounts Payable,{BO}\nX,Ida Voss,{IDA}", []),
+        (f"{HEAD}\nX,,\nX,Ida Voss,{IDA}", []),
+        (f"ID,{HEAD},Country\n701,X,Ida Voss,{IDA},\n702,X,Bo Li,{BO},France", []),
+        (f"Organization Name,Current Employer,Contact,Email\n,X,Ida Voss,{IDA}", []),
+        (f"Ida Voss\tDirector\tX\t{IDA}", []),
+        (f"Ida Voss\tX\t{IDA}", []),
+    ],
+)
+def test_sheet_chooses_who_signs_and_who_is_copied(text, copied):
+    load(text.replace("X", "Otter Films Ltd"))
+    assert otter_people() == (IDA, copied, [])
+    assert list_members()["Otter Films Ltd"].contact_name == "Ida Voss"
+
+
+@pytest.mark.parametrize("heading", ["担当者役職", "Your job title", "Professional_Title"])
+def test_job_title_is_read(heading):
+    (company,) = preview(f"{HEAD},{heading}\nOtter,Ida Voss,{IDA},Counsel").companies
+    assert company.people.signer.title == "Counsel"
+
+
+def test_line_of_recipients_asks_for_companies():
+    (problem,) = members.read_members_csv(f"Ida Voss <{IDA}>; Bo Li <{BO}>").problems
+    assert "starts with their company" in problem.sentence.render("en")
+
+
+@pytest.mark.parametrize(
+    ("decisions", "expected"),
+    [
+        ({}, (IDA, [], [])),
+        ({"copy_all": True}, (IDA, [BO], [])),
+        ({"choices": {"person-2-1": "signs"}}, (BO, [], [])),
+    ],
+)
+def test_staff_choose_among_further_people(decisions, expected):
+    load(f"{OTTER}Otter Films Ltd,Bo Li,{BO}", **decisions)
+    assert otter_people() == expected
+
+
+@pytest.mark.both_databases
+@pytest.mark.parametrize(
+    ("cells", "choices", "expected"),
+    [
+        (",", {}, (IDA, [], [])),
+        (f"Bo Li,{BO}", {}, (BO, [IDA], [])),
+        (f"Bo Li,{BO}", {"person-2-1": "remove"}, (BO, [], [IDA])),
+        (f"Bo Li,{BO}", {"person-2-1": "signs"}, (IDA, [], [])),
+        (f"Ida Voss,{BO}", {}, (BO, [], [IDA])),
+        (f"Bo Li,{BO}\nOtter Films Ltd,Ida Voss,{IDA}", {}, (IDA, [], [])),
+        (",", {"person-2-0": "remove"}, ("", [], [IDA])),
+    ],
+)
+def test_present_signer_loses_access_only_if_removed_or_corrected(cells, choices, expected):
+    load(OTTER)
+    load(f"{HEAD}\nOtter Films Ltd,{cells}", choices=choices)
+    assert otter_people() == expected
+
+
+def test_company_cannot_have_two_signers():
+    text = f"{OTTER}Otter Films Ltd,Bo Li,{BO}\nOtter Films Ltd,Cy Do,cy@otter.example"
+    with pytest.raises(ValidationError):
+        load(text, choices={"person-2-1": "signs", "person-2-2": "signs"})
+
+
+def test_old_sheet_does_not_bring_back_a_corrected_address():
+    load(OTTER)
+    member_id = list_members()["Otter Films Ltd"].id
+    db.run(people.correct_person, STAFF, member_id=member_id, email=IDA, person=CompanyPerson(BO, "Ida Voss"))
+    assert IDA in preview(OTTER).companies[0].notes[0].render("en")
+    assert load(OTTER, copy_all=True) == 0
+
+
+def test_status_leaves_a_company_out_and_ends_no_membership_unasked():
+    load("Company\nOtter Ltd\nWren Ltd\nLark Ltd")
+    ids = {name: member.id for name, member in list_members().items()}
+    text = "Company,Status\nOtter Ltd,Lapsed\nLark Ltd,Active\nKite Ltd,退会"
+    assert preview(text).statuses == {"Lapsed": False, "Active": True, "退会": False}
+    assert load(text) == 0
+    with pytest.raises(StaleDataError):
+        load(text, statuses={"退会": True})
+    assert load(text, left_ids=set(ids.values())) == 2
+    assert list(list_members()) == ["Lark Ltd"]
+
+
+def test_company_that_has_left_is_left_out():
+    load(OTTER)
+    db.run(set_has_left, STAFF, member_ids=[list_members()["Otter Films Ltd"].id], has_left=True)
+    assert load(OTTER) == 0
+
+
+def test_export_changes_nothing_and_its_colleagues_are_read():
+    for name in ("Otter Films Ltd", "OTTER FILMS LTD"):
+        row = members.MemberRow({"en": name}, contact_email=IDA, contact_name="Ms Ida Voss")
+        db.run(members.create_member, STAFF, row=row)
+    listed = db.read(members.list_members, STAFF)
+    colleagues = [[CompanyPerson(BO, "", "CFO", "ja"), CompanyPerson("cy@otter.example", "Cy Do")], []]
+    text = members.write_members_csv(listed, colleagues=colleagues).decode()
+    assert [line.outcome for line in db.read(members.plan_import, STAFF, data=text).lines] == [
+        "changed",
+        "same",
+    ]
+    assert load(text) == 1
+    assert db.fetch(list_colleagues) == {listed[0].id: colleagues[0]}
+    assert [(company.outcome, company.notes) for company in preview(text).companies] == [("same", ())] * 2
