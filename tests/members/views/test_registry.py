@@ -204,7 +204,7 @@ def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, an
     assert "error" in anonymous.post(path, 422, answer="accept", name="水城 彩", password="short")
     assert anonymous.post(path, answer="accept", name="水城 彩", password=PASSWORD) == "/"
     assert "水城 彩" in anonymous.get("/seats")
-    assert "already been accepted" in Browser(app).get(path)
+    assert Browser(app).client.get(path).location == "/?sign_in=1"
     manager = anonymous
     assert manager.where("/") == "/account/second-factor?next=/"
     assert manager.set_up_second_factor("/account/second-factor?next=/") == "/"
