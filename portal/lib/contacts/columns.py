@@ -9,7 +9,7 @@ from typing import Final
 
 from portal.lib.contacts.addresses import ADDRESS, has_address
 from portal.lib.contacts.fields import NAME_FIELDS
-from portal.lib.contacts.phrases import Person, find_field, find_person
+from portal.lib.contacts.phrases import Person, find_field, find_person, names_person
 from portal.lib.contacts.repair import has_job_title, has_legal_form
 from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher, normalize_header
 from portal.lib.tables.mapping import MIN_FIT_RATIO
@@ -49,6 +49,10 @@ class ContactMatcher(HeadingMatcher):
         if _READING.search(heading):
             return [replace(match, exactness=max(match.exactness, Exactness.weak)) for match in matches]
         return matches
+
+    def names_group(self, heading: str) -> bool:
+        """Keep a person's department or job title apart from another person's."""
+        return names_person(heading)
 
     def match_subheading(self, heading: str, above: str) -> list[HeadingMatch]:
         """Also accept a person above a field, as in "Signatory" above "Name" and "Email"."""

@@ -89,7 +89,7 @@ TITLE_FIELDS: Final = (
         msg("Job title"),
         split_headings(
             "job title|organization title|organization 1 - title|position|designation|title"
-            "|役職|役職名|肩書|肩書き|職名|職位|office held"
+            "|役職|役職名|肩書|肩書き|職名|職位|連絡担当者役職|office held"
         ),
         accepts=lambda text: not is_honorific(text),
     ),

@@ -57,6 +57,11 @@ def find_person(heading: str) -> Person:
     )
 
 
+def names_person(heading: str) -> bool:
+    """Return True if *heading* only says whose details follow, as "Signatory" and 連絡担当者 do."""
+    return find_field(heading, "company") == "name" and find_person(heading) is not Person.unspecified
+
+
 def find_field(heading: str, company: str) -> str | None:
     """Return the key of the field that *heading* names. *company* is the key of the company's field.
 

@@ -95,7 +95,8 @@ def join_header_rows(matcher: HeadingMatcher, upper: Sequence[str], lower: Seque
         group = above or group
         is_subheading = bool(matcher.match_subheading(below, group))
         joined += is_subheading
-        headings.append(f"{group} {below}" if is_subheading else below or above)
+        is_joined = is_subheading or (below and matcher.names_group(group))
+        headings.append(f"{group} {below}" if is_joined else below or above)
     return headings if joined > 1 and not any(map(_is_value, lower)) else None
 
 

@@ -105,6 +105,10 @@ class HeadingMatcher:
         """Return the fields that each column may hold. A subclass may also consider the *samples*."""
         return [self.match(heading, upper) for heading, upper in zip(headings, above, strict=True)]
 
+    def names_group(self, heading: str) -> bool:  # noqa: ARG002 - for subclasses
+        """Return True if a two-row header joins even unknown cells to the *heading* above them."""
+        return False
+
     def match_subheading(self, heading: str, above: str) -> list[HeadingMatch]:
         """Return the fields that two cells name together, such as "English" below "Title"."""
         if all(

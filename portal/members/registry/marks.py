@@ -8,6 +8,7 @@ from enum import IntEnum
 from typing import Final
 
 from portal.lib.contacts.columns import YES_OR_NO
+from portal.lib.contacts.phrases import find_field, names_person
 from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
 from portal.members.registry.cells import clean_cell
 
@@ -56,6 +57,16 @@ def looks_current(status: str) -> bool:
 
 class MembersMatcher(HeadingMatcher):
     """Match the columns of a members table by their values as well as their headings."""
+
+    def names_group(self, heading: str) -> bool:
+        """Keep a person's department or job title apart from another person's."""
+        return names_person(heading)
+
+    def match_subheading(self, heading: str, above: str) -> list[HeadingMatch]:
+        """Also accept a contact's field below a person, as in 連絡担当者 above 氏名."""
+        if names_person(above) and (key := find_field(heading, "")) in {"name", "email"}:
+            return [HeadingMatch(Exactness.weak, 0, f"contact_{key}")]
+        return super().match_subheading(heading, above)
 
     def match_columns(
         self, headings: Sequence[str], above: Sequence[str], samples: Sequence[Sequence[str]]

@@ -186,3 +186,17 @@ def test_shared_member_catalogue_is_parsed_without_errors(shared_data):
     assert len(parsed.rows) == 36
     assert parsed.ignored == ("works",)
     assert all(row.reading and row.names["ja"] and row.names["en"] for row in parsed.rows)
+
+
+@pytest.mark.parametrize(("heading", "title"), [("役職", "課長"), ("内線", None)])
+def test_contact_below_a_group_heading_gets_nothing_of_the_president(heading, title):
+    table = (
+        f"会社名,代表者,,連絡担当者,,,\n,役職,氏名,部署,{heading},氏名,E-mail\n"
+        "株式会社青葉出版,代表取締役,青葉 一郎,法務部,課長,佐藤 花子,sato@aoba.example\n"
+    )
+    (row,) = read_members_csv(table.encode()).rows
+    assert (row.contact_name, row.contact_title, row.contact_email) == (
+        "佐藤 花子",
+        title,
+        "sato@aoba.example",
+    )
