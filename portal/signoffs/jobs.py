@@ -77,7 +77,9 @@ def _handle_member_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
 
 
 def _handle_access_ended(act: Actor, payload: Mapping[str, Any]) -> None:
-    db.run(endings.settle_queued_ending, act, payload)
+    if member_id := db.run(endings.settle_queued_ending, act, payload):
+        # A new signer has not been asked to confirm a corrected name.
+        _handle_member_renamed(act, {"member_id": member_id})
 
 
 def _handle_person_renamed(act: Actor, payload: Mapping[str, Any]) -> None:

@@ -14,8 +14,9 @@ from portal.jobs.models import Job
 from portal.members import service as members
 from portal.members.models import Colleague
 from portal.members.people.access import ACCESS_ENDED_JOB, end_access
+from portal.signoffs import jobs
 from portal.signoffs import service as signoffs
-from portal.signoffs.requests import endings, links, mailbox
+from portal.signoffs.requests import links, mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import extend_round
 from portal.works import service as works
@@ -50,11 +51,11 @@ def set_contact(office, email):
 
 
 def settle_endings(office):
-    jobs = db.fetch(
+    queued = db.fetch(
         lambda session: session.query(Job.payload).filter_by(kind=ACCESS_ENDED_JOB).order_by(Job.id).all()
     )
-    for (payload,) in jobs:
-        db.run(endings.settle_queued_ending, system_actor(office.staff.at), payload)
+    for (payload,) in queued:
+        jobs._handle_access_ended(system_actor(office.staff.at), payload)
 
 
 def get_token(address):
@@ -296,3 +297,15 @@ def test_session_follows_a_colleague_who_becomes_the_signer_unless_it_had_ended(
         db.run(requests.resend_request, staff, **target)
     db.run(requests.request_signature, staff, **target, name="Omar Diaz", email=OMAR)
     assert bool(db.read(mailbox.list_roles, anonymous_actor(), token=grant.token)) != links_replaced
+
+
+def test_new_address_is_asked_to_confirm_a_name_that_changed_with_it(app, letter):
+    set_contact(letter, JANE)
+    letter.send()
+    Visitor(app).sign()
+    member = db.fetch(members.load_member, letter.members["Acme, Inc."])
+    row = replace(members.MemberRow.from_view(member), contact_email=NEW, names={"en": "Wren Ltd"})
+    db.run(members.edit_member, letter.staff, member_id=member.id, row=row, shown=member.digest)
+    jobs._handle_member_renamed(system_actor(letter.staff.at), {"member_id": member.id})
+    settle_endings(letter)
+    assert list_recipients("signoffs/name_corrected") == [NEW]

@@ -20,7 +20,7 @@ from portal.sending import drafts
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll
-from portal.signoffs.rounds.reminders import send_manual_reminders
+from portal.signoffs.rounds.reminders import send_link, send_manual_reminders
 from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, letter, read_mail, revise
 from tests.sending.test_colleagues import OMAR, add_colleague, get_token, is_live
 from tests.signoffs.requests.helpers import create_account, start_code_session
@@ -100,9 +100,10 @@ def test_form_that_was_open_before_leaving_records_nothing(app, letter):
     assert not letter.column("SELECT id FROM signoff")
 
 
-def test_colleague_loses_access_and_emails_until_membership_is_restored(letter):
+def test_colleague_loses_access_and_emails_until_membership_is_restored(app, letter):
     add_colleague(letter)
     view, member_id = letter.send(copy_colleagues=True), letter.members[ACME]
+    Visitor(app).sign()
     leave(letter)
     assert not is_live(get_token(OMAR))
     recipients = db.fetch(list_round_recipients, view.id, [member_id], with_copies=True)
@@ -179,3 +180,17 @@ def test_api_ends_and_restores_a_membership(office):
         return db.run(api.edit_member, office.staff, **arguments).left_at is not None
 
     assert [put(has_left=True), put(), put(has_left=False)] == [True, True, False]
+
+
+@pytest.mark.parametrize("has_signed", [True, False])
+def test_former_member_is_emailed_and_offered_a_link_only_if_it_has_answered(app, letter, has_signed):
+    view = letter.send()
+    if has_signed:
+        Visitor(app).sign()
+    leave(letter)
+    member_id = letter.members[ACME]
+    assert bool(db.fetch(list_round_recipients, view.id, [member_id])) == has_signed
+    row = Status(app, letter).open().rows[ACME].text_content()
+    assert ("Send link" in row, "Remind" in row) == (has_signed, False)
+    if has_signed:
+        assert db.run(send_link, letter.staff, letter_id=view.letter_id, member_id=member_id).email == JANE

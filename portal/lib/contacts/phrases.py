@@ -39,7 +39,7 @@ _WORD: Final = re.compile(
     r"|(?P<of>of\b)"
     r"|(?:what|which|is|are|do|does|will|you|your|the|a|an|s|or|please|enter|full|legal|official|registered"
     r"|current|authori[sz]ed|primary|main|direct|work|member|represent|representing|sign|signs|signing|admin)\b"
-    r"|を(?:ご?記入|ご?入力|教え|お書き).*|署名(?:する|される)?|[のごお様]|あなた|所属|正式|会員|連絡先?|事務|窓口|[\W\d]"
+    r"|を(?:ご?記入|ご?入力|教え|お書き).*|署名(?:する|される)?|[のごお様]|あなた|所属|正式|会員|連絡先?|事務|営業|窓口|[\W\d]"
     r"|(?P<unknown>[a-z]+|.)"
 )
 _REMARK: Final = re.compile(

@@ -35,6 +35,7 @@ class SheetCompany:
     copied: list[CompanyPerson] = field(default_factory=list)
     statuses: list[str] = field(default_factory=list)
     lines: list[int] = field(default_factory=list)
+    codes: set[str] = field(default_factory=set)
     _contact: Mapping[str, str] = field(default_factory=dict)
     _contact_rank: tuple[bool, bool, Mark] | None = None
 
@@ -53,6 +54,7 @@ class SheetCompany:
         """Add a row's person, and fill the company's empty cells from it."""
         self.values |= {key: text for key, text in values.items() if not self.values.get(key)}
         self.statuses.append(status)
+        self.codes |= {values.get("slug", "")} - {""}
         self.lines.append(line)
         person = CompanyPerson(
             *(values.get(f"contact_{key}", "") for key in ("email", "name", "title", "language"))
@@ -106,6 +108,12 @@ class CompanyList:
             repeated.append((_get_name_key(row)[0], " / ".join(row.names.values()), own))
         for key, value, first in repeated:
             yield key, msg("“%(value)s” already appears on line %(line)s.", value=value, line=first.line)
+
+    def drop_personal_codes(self) -> None:
+        """Ignore the codes if one company has several, because they then identify people."""
+        if any(len(company.codes) > 1 for company in self.companies):
+            for company in self.companies:
+                company.values.pop("slug", None)
 
     def find_or_add(self, line: int, row: MemberRow) -> SheetCompany:
         """Return the company of a row that has no conflicts."""

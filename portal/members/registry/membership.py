@@ -66,6 +66,12 @@ def list_former_ids(session: Session) -> frozenset[str]:
     return frozenset(filter(has_left, merged_into))
 
 
+def select_departed() -> sa.Select[str]:
+    """Select the ids of the companies that have left, without the records that were merged into them."""
+    is_merged = Member.id.in_(sa.select(Merged.member_id))
+    return sa.select(Member.id).where(Member.left_at.is_not(None), ~Member.is_supporter, ~is_merged)
+
+
 @db.prepared_query
 def _query_records_with_end() -> sa.Executable:
     query = sa.select(Member.id, Merged.into_id).outerjoin(Merged, Merged.member_id == Member.id)

@@ -165,6 +165,7 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
         for line, (company, text) in used.items()
         if line != company.contact_line
     ]
+    found.drop_personal_codes()
     companies = tuple(found.companies)
     rows = tuple(company.row for company in companies)
     report = table.build_report(

@@ -123,13 +123,14 @@ def _needs_step_up(session: Session, at: datetime, row: SignatureRequest) -> boo
     return has_rule and stage.is_open(at)
 
 
-def settle_queued_ending(session: Session, act: Actor, payload: Mapping[str, Any]) -> None:
-    """Run `ACCESS_ENDED_JOB`. New requests name whoever changed the contact as their sender.
+def settle_queued_ending(session: Session, act: Actor, payload: Mapping[str, Any]) -> str | None:
+    """Run `ACCESS_ENDED_JOB`, and return the company's id unless the person has been erased.
 
-    The contact is read now, because a second correction may have followed the first.
+    New requests name whoever changed the contact as their sender. The contact is read now, because a second
+    correction may have followed the first.
     """
     if (ending := find_ending(session, payload["ending_id"])) is None:
-        return
+        return None
     member_id, email_key = ending
     member = members.load_member(session, get_company_id(session, member_id))
     contact = CompanyPerson(
@@ -142,3 +143,4 @@ def settle_queued_ending(session: Session, act: Actor, payload: Mapping[str, Any
         email_key=email_key,
         successor=contact if payload["pass_to_contact"] and contact.email else None,
     )
+    return member.id

@@ -15,9 +15,9 @@ from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import LinkRecipient
-from portal.members.registry.membership import list_former_ids
+from portal.members.registry.membership import list_former_ids, select_departed
 from portal.notifications import outbox
-from portal.signoffs.models import SUPPORTER_KIND, RollEntry
+from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Signoff
 from portal.signoffs.requests import tokens
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, is_for_round
 
@@ -49,7 +49,7 @@ def list_round_recipients(
     """Return each member's recipients, limited to *roles* if given. The caller must check permissions.
 
     A requested signer counts as a signatory, and has the request's id in place of a seat's. So has a copied
-    colleague, who is included only *with_copies*.
+    colleague, who is included only *with_copies*. A former member is left out unless it has answered.
     """
     unique_ids = set(member_ids)
     if roles and Role.signatory not in roles:
@@ -136,7 +136,8 @@ def _build_signer_query(round_id: str) -> sa.Select[Any]:
         .add_columns(RollEntry.names, RollEntry.kind)
         .join(RollEntry, is_on_roll)
     )
-    return query.where(is_for_round(round_id))
+    has_answered = sa.exists().where(Signoff.round_id == round_id, Signoff.member_id == RollEntry.member_id)
+    return query.where(is_for_round(round_id), RollEntry.member_id.not_in(select_departed()) | has_answered)
 
 
 @db.prepared_query

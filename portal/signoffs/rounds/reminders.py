@@ -401,7 +401,9 @@ def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -
 
 def _lock_signer(session: Session, stage: Stage, member_id: str) -> SignatureRequest | None:
     """Return the signer's request, if any. Raises `Conflict` if a link would not work."""
-    if has_left(session, member_id):
+    if has_left(session, member_id) and not (
+        stage.round and tally.get_latest_answers_for(session, stage.round.id, [member_id])
+    ):
         raise Conflict(msg("Nothing was sent, because this company has left the association."))
     current = dispatch.lock_current(session, stage.letter_id, [member_id])
     row = next((row for row in reversed(current) if not row.for_works), None)

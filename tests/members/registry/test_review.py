@@ -259,3 +259,17 @@ def test_export_changes_nothing_and_its_colleagues_are_read():
     assert load(text) == 1
     assert db.fetch(list_colleagues) == {listed[0].id: colleagues[0]}
     assert [(company.outcome, company.notes) for company in preview(text).companies] == [("same", ())] * 2
+
+
+def test_ids_of_people_are_not_their_companys_code():
+    ida, bo = f"501,Otter Films Ltd,Ida Voss,{IDA}", f"502,Otter Films Ltd,Bo Lind,{BO}"
+    load(f"Account ID,{HEAD}\n{ida}\n{bo}\n")
+    (company,) = preview(f"Account ID,{HEAD}\n{bo}\n{ida}\n").companies
+    assert (company.outcome, company.notes, company.member.slug) == ("same", (), None)
+
+
+def test_contact_is_the_person_whose_address_is_given():
+    load(
+        f"名前（通称）,正式名称,営業担当者名,営業担当者メールアドレス\n青葉書房,株式会社青葉書房,鈴木 花子,{IDA}\n"
+    )
+    assert [member.contact_name for member in db.read(members.list_members, STAFF)] == ["鈴木 花子"]
