@@ -133,7 +133,7 @@ $(OIDC): tests/identity/sso/package-lock.json
 	@touch $@
 
 .PHONY: browser-tools
-browser-tools: $(NPM) $(OIDC) ## install the npm test tools: axe-core, Lighthouse and an OpenID provider
+browser-tools: $(NPM) $(OIDC) ## install the npm test tools: axe-core, ESLint, Lighthouse and an OpenID provider
 
 .PHONY: lighthouse
 lighthouse: $(VENV)/.dev $(CATALOGUES) $(NPM) ## score the ten main pages on a slow phone

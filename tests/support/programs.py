@@ -181,7 +181,8 @@ def softhsm() -> Path:
 
 def has_npm_packages() -> bool:
     """Return True if the packages in tests/browser/package.json are installed."""
-    return all((NPM_FOLDER / name / "package.json").is_file() for name in ("axe-core", "lighthouse"))
+    names = ("axe-core", "eslint", "lighthouse")
+    return all((NPM_FOLDER / name / "package.json").is_file() for name in names)
 
 
 def npm_packages() -> Path:

@@ -2,6 +2,7 @@
 
 import gzip
 import re
+import subprocess
 import tomllib
 from hashlib import sha256
 
@@ -11,6 +12,7 @@ from flask.testing import FlaskClient
 
 from portal.config import ROOT
 from portal.web import assets
+from tests.support.programs import npm_packages
 
 STATIC = ROOT / "static"
 
@@ -82,3 +84,25 @@ def test_compressed_page_length_is_randomized(app: Flask) -> None:
         lengths.add(len(compressed.data))
     assert max(lengths) < len(plain.data) / 2
     assert len(lengths) > 5, "a constant length would leak the page's content"
+
+
+def test_every_colour_has_its_light_value_in_browsers_without_light_dark():
+    text = (STATIC / "css" / "10-roles.css").read_text("utf-8")
+    roles, _, rest = text.partition("@supports not (color: light-dark(#000, #fff))")
+    light = dict(re.findall(r"(--[\w-]+): light-dark\((.+?), ", roles))
+    assert len(light) == assets.bundle_css(STATIC).count("light-dark(") - 1, "use light-dark() only in a role"
+    assert dict(re.findall(r"(--[\w-]+): (.+);", rest.partition("\n}")[0])) == light
+
+
+@pytest.mark.integration
+def test_styles_and_scripts_use_only_what_supported_browsers_have():
+    packages = npm_packages()
+    command = [packages / ".bin" / "eslint", "--config", ROOT / "tests" / "browser" / "eslint.config.mjs"]
+    result = subprocess.run(
+        [*command, "static/css", "static/js", "static/vendor"],
+        cwd=ROOT,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert result.returncode == 0, result.stdout + result.stderr
