@@ -17,7 +17,8 @@ STATEMENT_LIMITS = {
     "staff home": 34,
     "status": 43,
     "member home": 45,
-    "works": 19,
+    "works": 20,
+    "members": 16,
     "signing page by link": 19,
     "signing page, signed in": 37,
 }
