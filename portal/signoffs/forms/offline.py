@@ -10,21 +10,29 @@ from flask_wtf.file import MultipleFileField
 from wtforms import (
     BooleanField,
     DateTimeLocalField,
+    Field,
     HiddenField,
     RadioField,
     SelectField,
     StringField,
     TextAreaField,
 )
-from wtforms.validators import InputRequired, Length, Optional
+from wtforms.validators import InputRequired, Length, Optional, ValidationError
 
 from portal.core.permissions import Permission
+from portal.members.forms.authority import read_evidence_uploads
+from portal.members.service import EvidenceUpload
 from portal.signoffs.forms.printed_person import PrintedPersonFields
 from portal.signoffs.models import Decision
-from portal.signoffs.offline.validation import MAX_NAME, Channel, OfflineAnswerSource
+from portal.signoffs.offline.validation import MAX_NAME, PASTED_FILENAME, Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.web.forms import Form, StepUpForm, validate_year
 from portal.web.jinja.filters import get_user_timezone
+
+
+def _require_choice(form: OfflineAnswerForm, field: Field) -> None:
+    if field.name in (form.required_choices.data or "").split() and not field.data:
+        raise ValidationError(_l("Select what the company agreed to."))
 
 
 class OfflineSourceForm(StepUpForm):
@@ -52,10 +60,17 @@ class OfflineSourceForm(StepUpForm):
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
         validators=[InputRequired(), validate_year],
     )
+    pasted = TextAreaField(_l("Paste the email or a call note"))
     files = MultipleFileField(
-        _l("Supporting evidence"),
-        render_kw={"accept": "application/pdf,image/png,image/jpeg,message/rfc822,text/plain,.eml,.txt"},
+        _l("Or attach files"),
+        render_kw={"accept": "application/pdf,image/png,image/jpeg,message/rfc822,text/plain,.eml,.msg,.txt"},
     )
+
+    def read_evidence(self) -> list[EvidenceUpload]:
+        """Return any pasted text as a file, followed by the uploaded files."""
+        text = (self.pasted.data or "").strip()
+        pasted = [EvidenceUpload(PASTED_FILENAME, text.encode())] if text else []
+        return [*pasted, *read_evidence_uploads(self.files)]
 
     @property
     def source(self) -> OfflineAnswerSource:
@@ -87,6 +102,8 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
     submission = HiddenField()
     consents = HiddenField()
     frame = HiddenField()
+    required_choices = HiddenField()
+    """The choices that the page asked for. Released clients may omit any, which selects the narrowest."""
     decision = RadioField(
         _l("Company’s answer"),
         choices=[
@@ -97,34 +114,38 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
         ],
         validate_choice=False,
     )
+    # The page sends these two as hidden fields: its button states both.
     text = BooleanField(_l("We approve the text."))
     mandate = BooleanField(_l("We authorise the association to send the letter."))
     naming = RadioField(
-        _l("Your company’s name in the letter"),
+        _l("Name disclosure"),
+        [_require_choice],
         choices=[
-            ("", _l("Not stated (counted but not named)")),
             ("public", _l("Name us publicly")),
             ("addressee", _l("Name us to the recipients only")),
             ("unnamed", _l("Do not name us")),
         ],
-        default="",
         validate_choice=False,
     )
     listing = RadioField(
-        _l("Who may see your works list?"),
+        _l("Listing of works"),
+        [_require_choice],
         choices=[
-            ("", _l("Not stated (the list is withheld)")),
             ("public", _l("The public, if we are named publicly")),
             ("addressee", _l("Only the recipients")),
             ("withheld", _l("Nobody")),
         ],
-        default="",
         validate_choice=False,
     )
     corrections = BooleanField(_l("Allow editorial corrections"))
     section = SelectField(_l("Relevant part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Reservation, as stated by the company"), [Optional(), Length(max=2_000)])
     reason = TextAreaField(_l("Reason for declining (optional)"), [Optional(), Length(max=2_000)])
+
+    def require_choices(self, *, has_list: bool) -> None:
+        """Have the browser and the next submission insist on the naming, and on the listing of a list."""
+        self.required_choices.data = "naming listing" if has_list else "naming"
+        self.naming.flags.required = self.listing.flags.required = True
 
     @property
     def answer_arguments(self) -> dict[str, Any]:

@@ -16,6 +16,7 @@ from portal.notifications import outbox
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.emails import notify_company
 from portal.signoffs.receipts.labels import format_printed_person
+from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.works.service import get_latest_submission
 
 
@@ -59,6 +60,7 @@ def notify_offline_answer_recorded(
         "decision": signoff.decision.value,
         "heard": dict(heard),
         "naming": signoff.consents.naming.value if signoff.consents else None,
+        "is_issuer": signoff.member_id in list_issuer_ids(round_.frame),
         "printed": format_printed_person(signoff.act),
     }
     if not notify_company(

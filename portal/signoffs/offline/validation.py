@@ -21,6 +21,12 @@ MAX_NAME: Final = 200
 """Maximum length of a name or job title, in characters."""
 _ALLOWED_CONTROL_CHARS: Final = frozenset("\t\n\f\r\x1b")
 """Control characters allowed in text and email files. ISO-2022-JP uses ESC to switch to Japanese."""
+PASTED_FILENAME: Final = "pasted-text.txt"
+"""The name under which pasted evidence is stored. It is staff's copy, so it is not called an email file."""
+_OUTLOOK_TYPE: Final = "application/vnd.ms-outlook"
+_OLE_SIGNATURE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"
+_OUTLOOK_STREAM: Final = "__properties_version1.0".encode("utf-16-le")
+"""The stream that distinguishes an Outlook message from other OLE files, such as old Word documents."""
 
 
 class Channel(StrEnum):
@@ -85,7 +91,7 @@ def apply_consent_defaults(consents: Mapping[str, Any]) -> dict[str, Any]:
 def validate_evidence_files(files: Sequence[tuple[str, bytes]]) -> Iterator[FieldError]:
     """Yield errors for the evidence files, given as (name, bytes). At least one is required."""
     if not files:
-        yield FieldError("files", msg("Attach evidence, such as a scan, call note or email."))
+        yield FieldError("files", msg("Paste or attach evidence, such as an email, scan or call note."))
     if len(files) > MAX_FILES:
         yield FieldError("files", msg("Attach no more than %(n)s files.", n=MAX_FILES))
     for name, data in files:
@@ -100,10 +106,12 @@ def validate_evidence_files(files: Sequence[tuple[str, bytes]]) -> Iterator[Fiel
 
 
 def detect_evidence_type(data: bytes) -> str | None:
-    """Detect the media type from the content: image, PDF or plain text (including email), else None."""
+    """Detect the media type from the content: image, PDF, Outlook message or text, else None."""
     detected = detect_document_type(data)
     if detected is not None:
         return detected
+    if data.startswith(_OLE_SIGNATURE) and _OUTLOOK_STREAM in data:
+        return _OUTLOOK_TYPE
     try:
         text = data.decode("utf-8")
     except UnicodeDecodeError:
@@ -116,8 +124,9 @@ def detect_evidence_type(data: bytes) -> str | None:
 
 def build_evidence_filename(name: str, kind: str) -> str:
     """Return a download filename whose extension matches the media type *kind*."""
-    if kind != "text/plain":
+    if kind not in {"text/plain", _OUTLOOK_TYPE}:
         return sanitize_evidence_name(name, kind)
-    extension = ".eml" if name.casefold().endswith(".eml") else ".txt"
+    text_extension = ".eml" if name.casefold().endswith(".eml") else ".txt"
+    extension = ".msg" if kind == _OUTLOOK_TYPE else text_extension
     stem = PurePath(sanitize_evidence_name(name, "application/pdf").removesuffix(".pdf")).stem
     return f"{stem or 'file'}{extension}"

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import io
-from typing import Any
+from typing import Any, Final
 
-from flask import render_template, send_file
+from flask import render_template, request, send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -16,7 +16,6 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
-from portal.members.forms.authority import read_evidence_uploads
 from portal.signoffs import service, tally
 from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.dto import ReceiptView, RoundView
@@ -27,6 +26,7 @@ from portal.signoffs.forms.offline import (
     OfflineWithdrawalForm,
     RejectOfflineAnswerForm,
 )
+from portal.signoffs.models import APPROVALS, Decision
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.queries import (
     OfflineAnswerView,
@@ -35,16 +35,27 @@ from portal.signoffs.offline.queries import (
     list_offline_answers,
     list_unconfirmed_answers,
 )
-from portal.signoffs.offline.validation import CHANNEL_LABELS, Channel
+from portal.signoffs.offline.validation import CHANNEL_LABELS, PASTED_FILENAME, Channel
 from portal.signoffs.offline.withdrawals import get_withdrawable_approval
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, get_current_digests, get_current_submission
+from portal.signoffs.requests.service import find_signer
+from portal.signoffs.requests.stage import build_round_stage
+from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.views.base import bp, get_section_headings, merge_form_errors, refresh_digest_fields
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation
+from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
+
+_BUTTON_LABELS: Final = {
+    Decision.approve.value: msg("Record approval and authority to send"),
+    Decision.approve_with_reservation.value: msg("Record approval with a reservation, and authority to send"),
+    Decision.abstain.value: msg("Record that the company abstains"),
+    Decision.decline.value: msg("Record that the company declines"),
+}
 
 
 @bp.app_template_filter("by_which_way")
@@ -88,7 +99,7 @@ def heard(round_id: str) -> ResponseReturnValue:
 
 @route(bp, "/rounds/<round_id>/heard/<member_id>", Permission.answer_record, methods=("GET", "POST"))
 def record(round_id: str, member_id: str) -> ResponseReturnValue:
-    """Record an offline answer for a member."""
+    """Record an offline answer for a member. The page is for an approval, unless ``?decision=`` is given."""
     form = OfflineAnswerForm()
     return _submit(form, round_id, member_id) or _render_record_page(round_id, member_id, form)
 
@@ -131,7 +142,7 @@ def _submit(
                 "round_id": round_id,
                 "member_id": member_id,
                 **form.answer_arguments,
-                "uploads": read_evidence_uploads(form.files),
+                "uploads": form.read_evidence(),
                 "files": current_installation().files,
             }
             if form.confirm.data:
@@ -154,6 +165,24 @@ def _get_roll_line(round_id: str, member_id: str) -> service.RollLine:
     return db.fetch(apply_current_names, [line])[0]
 
 
+def _is_first_version(view: RoundView) -> bool:
+    """Return True if the letter has been neither changed nor sent again, so an answer can only mean it."""
+    return view.revision_number == view.number == 1
+
+
+def _prefill(form: OfflineAnswerForm, view: RoundView, member_id: str) -> None:
+    """Fill in the signer and, where it is safe, the current time. No consent is selected.
+
+    The time would let an old email pass for an answer to a changed letter, or override a later answer.
+    """
+    form.decision.data = request.args.get("decision")
+    form.channel.data, form.naming.data = Channel.mail.value, None
+    if signer := db.fetch(find_signer, build_round_stage(view), member_id):
+        form.name.data, form.office.data = signer.name, signer.title
+    if _is_first_version(view) and not db.fetch(tally.list_signoff_history, view.id, member_id):
+        form.at.data = current_actor().at.astimezone(get_user_timezone())
+
+
 def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) -> ResponseReturnValue:
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
@@ -163,6 +192,13 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
     language = order_languages(revision.document.languages, current_language())[0]
     form.section.choices = list(revision.document.get_section_titles(language).items())
     restrict_consent_choices(form, view.frame, member_id)
+    if not form.is_submitted():
+        _prefill(form, view, member_id)
+    if form.decision.data not in _BUTTON_LABELS:
+        form.decision.data = Decision.approve.value
+    has_list = has_schedule(view.frame) and submission.works > 0
+    form.require_choices(has_list=has_list)
+    changed_at = view.amendments[-1].at if view.amendments else view.opened_at
     digests = get_current_digests(view, submission.digest).as_json()
     stale_errors = refresh_digest_fields(
         form, {name: digest or "" for name, digest in digests.items()}, STALE_CONTENT_MESSAGES
@@ -175,6 +211,13 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
         round=view,
         line=line,
         works=submission.works,
+        has_list=has_list,
+        approves=form.decision.data in APPROVALS,
+        button_label=_BUTTON_LABELS[form.decision.data],
+        changed_at=None if _is_first_version(view) else changed_at,
+        prints_signer=view.frame.get("presentation", {}).get("signatories") == "signers"
+        or member_id in list_issuer_ids(view.frame),
+        pending=[answer for answer in _list_unconfirmed(view) if answer.member_id == member_id],
         is_pdf=revision.document.pdf is not None,
         form=form,
         problems=problems,
@@ -190,6 +233,14 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
 def heard_answer(heard_id: str) -> ResponseReturnValue:
     """Show an offline answer and its evidence, with forms for staff to confirm or reject it."""
     return _render_offline_answer(current_actor(), heard_id, None, None)
+
+
+def _read_pasted_text(view: OfflineAnswerView) -> str:
+    """Return the evidence that staff pasted, or ""."""
+    first = view.files[0]
+    if first["name"] != PASTED_FILENAME:
+        return ""
+    return current_installation().files.get(first["sha256"]).decode()
 
 
 def _render_offline_answer(
@@ -208,6 +259,7 @@ def _render_offline_answer(
     page = render_template(
         "signoffs/heard_answer.html",
         answer=view,
+        pasted=_read_pasted_text(view),
         round=round_,
         earlier=db.fetch(get_earlier_consents, round_, view.member_id),
         confirm=confirm_form,

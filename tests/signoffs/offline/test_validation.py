@@ -79,6 +79,14 @@ def test_evidence_filename_extension_matches_detected_type():
     assert build_evidence_filename("scan", "application/pdf") == "scan.pdf"
 
 
+def test_outlook_message_is_accepted_but_other_ole_files_are_not():
+    header = bytes.fromhex("d0cf11e0a1b11ae1").ljust(512, b"\0")
+    stream = "__properties_version1.0".encode("utf-16-le")
+    assert build_evidence_filename("RE Letter.exe", detect_evidence_type(header + stream)) == "RE Letter.msg"
+    assert detect_evidence_type(header + "WordDocument".encode("utf-16-le")) is None
+    assert detect_evidence_type(b"MZ" + stream) is None
+
+
 def test_missing_empty_binary_or_excessive_evidence_is_rejected():
     assert not list(validate_evidence_files([("a.pdf", PDF)]))
     for files in (

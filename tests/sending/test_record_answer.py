@@ -1,0 +1,160 @@
+"""Record an emailed answer from the company's row on Status."""
+
+import io
+import re
+from dataclasses import replace
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.sending.signers import read_signer_table
+from portal.signoffs import tally
+from tests.sending.link_visitor import JANE, YAMADA, Visitor, letter, read_mail, revise  # noqa: F401 - a fixture
+from tests.sending.review_page import site  # noqa: F401 - a fixture
+from tests.sending.signatories import list_signatories
+from tests.signoffs.views.browsing import Page
+from tests.support.scenarios.office import LINES
+
+pytestmark = pytest.mark.integration
+ACME, KIM, ORLA = "Acme, Inc.", "kim@ha.example", "orla@boyne.example"
+APPROVE, EMAIL = "Record approval and authority to send", "Yes, add us. <b>Jane</b>"
+
+
+@pytest.fixture
+def staff(site, office):  # noqa: F811
+    return site.client(office.staff)
+
+
+def send(office, **changes):
+    signers = [replace(signer, title="Counsel") for signer in read_signer_table(LINES).signers]
+    return office.send(signers, **changes)
+
+
+def find_links(staff, view):
+    status = Page(staff, staff.get(f"/rounds/{view.id}"))
+    return status.html.xpath("//tr[contains(th, $name)]//a[starts-with(., 'Record answer')]/@href", name=ACME)
+
+
+def open_form(staff, view):
+    (path,) = find_links(staff, view)
+    return Page(staff, staff.get(path))
+
+
+def add_colleague(office):
+    system = system_actor(office.staff.at)
+    person = db.run(identity.create_person, system, email=KIM, name="Kim Roe", language="en")
+    db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    return replace(office.staff, person_id=person.id)
+
+
+def count_visible_words(page):
+    return len(
+        " ".join(page.html.xpath("//main//text()[not(ancestor::details) or ancestor::summary]")).split()
+    )
+
+
+def get_answer(office, view):
+    return db.fetch(tally.get_latest_answers, view.id).get(office.members[ACME])
+
+
+def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(site, office, staff):  # noqa: F811
+    view, colleague = send(office), add_colleague(office)
+    form = open_form(staff, view)
+    assert count_visible_words(form) <= 120
+    assert "Revision 1" in form.text
+    assert [form.value(name) for name in ("name", "office", "naming")] == ["Jane Smith", "Counsel", None]
+    assert "Awaiting confirmation" in form.press(APPROVE, pasted=EMAIL, naming="public").text
+    assert (get_answer(office, view), find_links(staff, view)) == (None, [])
+    assert "already has a pending answer" in form.open(form.path).text
+
+    (link,) = re.findall(r"/heard/\w+", read_mail(KIM)[-1])
+    evidence = Page(site.client(colleague), site.client(colleague).get(link))
+    assert EMAIL in evidence.text
+    evidence.press("Confirm answer")
+    answer = get_answer(office, view)
+    assert (answer.consents.naming, answer.consents.corrections) == ("public", False)
+    assert answer.recorded["channel"] == "mail"
+    assert "will be named publicly" in read_mail(JANE)[-1]
+
+
+def test_naming_must_be_chosen_unless_a_released_client_posts(office, staff):
+    view = send(office)
+    page = open_form(staff, view).press(APPROVE, pasted=EMAIL, naming=None)
+    assert (page.status, page.value("pasted").strip()) == (422, EMAIL)
+    assert "Name disclosure : Select what the company agreed to." in page.text
+    page.press(APPROVE, naming="", required_choices=None, pasted=None, files=(io.BytesIO(b"Yes."), "a.eml"))
+    assert get_answer(office, view).consents.naming == "unnamed"
+
+
+def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):  # noqa: F811
+    view = send(letter)
+    add_colleague(letter)
+    form = open_form(staff, view)
+    assert not form.html.xpath("//input[@name='listing']")
+    upload = form.open(form.html.xpath("//a[.='Add a works list']/@href")[0])
+    upload.press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv")).press("Submit this list")
+    form = open_form(staff, view)
+    assert count_visible_words(form) <= 120
+    page = form.press(APPROVE, pasted=EMAIL)
+    assert "Listing of works : Select what the company agreed to." in page.text
+    assert "Listing of works Only the recipients" in page.press(APPROVE, listing="addressee").text
+
+
+def test_time_is_not_offered_once_the_letter_has_changed(office, staff):
+    assert open_form(staff, send(office)).value("at")
+    form = open_form(staff, revise(office))
+    assert not form.value("at")
+    assert "Check that the answer refers to it." in form.text
+
+
+def test_time_is_not_offered_after_a_withdrawal(app, office, staff):
+    view = send(office)
+    open_form(staff, view).press(APPROVE, pasted=EMAIL)
+    Visitor(app).start_session().follow("Withdraw answer").press("Withdraw")
+    assert not open_form(staff, view).value("at")
+
+
+@pytest.mark.parametrize(
+    ("decision", "link", "button"),
+    [
+        ("decline", "Decline", "Record that the company declines"),
+        ("abstain", "Abstain", "Record that the company abstains"),
+        (
+            "approve_with_reservation",
+            "Sign with a reservation",
+            "Record approval with a reservation, and authority to send",
+        ),
+    ],
+)
+def test_other_answers_can_be_recorded_by_telephone(office, staff, decision, link, button):
+    view = send(office)
+    form = open_form(staff, view)
+    form = form.open(form.html.xpath("//main//a[.=$label]/@href", label=link)[0])
+    form.press(button, pasted="Call note.", channel="telephone", reservation="Not the fees.")
+    answer = get_answer(office, view)
+    assert (answer.decision, answer.recorded["channel"]) == (decision, "telephone")
+
+
+def test_company_changes_its_naming_by_signing(app, office, staff):
+    view = send(office)
+    open_form(staff, view).press(APPROVE, pasted=EMAIL, naming="public")
+    assert "sign it while signing is open" in " ".join(read_mail(JANE)[-1].split())
+    Visitor(app).start_session().press("Approve and sign", title="Counsel", naming="unnamed")
+    assert get_answer(office, view).consents.naming == "unnamed"
+
+
+def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, site, office, staff):  # noqa: F811
+    view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2")
+    Visitor(app, ORLA).sign()
+    open_form(staff, view).press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
+    assert "select “Withdraw answer”" in " ".join(read_mail(JANE)[-1].split())
+    jane = Visitor(app)
+    site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
+    assert office.column("SELECT state FROM round") == ["carried"]
+    assert len(list_signatories(app, office)) == 2
+    jane.start_session().follow("Withdraw answer").press("Withdraw")
+    assert [ACME in entry["names"].values() for entry in list_signatories(app, office)] == [False]
