@@ -121,11 +121,11 @@ class SignoffScenario:
         answers = [make_answer(name, shown, **details) for name in organisations]
         return db.run(supporters.accept_answers, self.staff, round_id=self.round.id, answers=answers)
 
-    def carry(self, *who):
+    def carry(self, *who, **closing):
         """Sign for the members with these indexes (default: all), then close the round as carried."""
         for member in who or range(len(self.member_ids)):
             self.sign(member)
-        self.round = db.run(signoffs.close_round, self.staff, round_id=self.round.id)
+        self.round = db.run(signoffs.close_round, self.staff, round_id=self.round.id, **closing)
         return self.round
 
     def countersign(self, officer=0):

@@ -42,7 +42,7 @@ def carry_and_issue(scenario, installation: Installation) -> None:
     """Approve, countersign, issue and seal the letter of the scenario's open round."""
     for exhibit in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
         installation.files.put(str(exhibit.number).encode())  # The scenario stores only the digest.
-    scenario.carry()
+    scenario.carry(answers_checked=True)  # After a recovery, staff must confirm this.
     scenario.countersign()
     db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
     worker = app.make_worker(installation)
