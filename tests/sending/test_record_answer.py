@@ -66,6 +66,7 @@ def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(site, offi
     form = open_form(staff, view)
     assert count_visible_words(form) <= 120
     assert "Revision 1" in form.text
+    assert len(form.html.xpath("//input[@name='naming'][@required]")) == 3
     assert [form.value(name) for name in ("name", "office", "naming")] == ["Jane Smith", "Counsel", None]
     assert "Awaiting confirmation" in form.press(APPROVE, pasted=EMAIL, naming="public").text
     assert (get_answer(office, view), find_links(staff, view)) == (None, [])

@@ -125,6 +125,7 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
             ("addressee", _l("Name us to the recipients only")),
             ("unnamed", _l("Do not name us")),
         ],
+        render_kw={"required": True},
         validate_choice=False,
     )
     listing = RadioField(
@@ -135,6 +136,7 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
             ("addressee", _l("Only the recipients")),
             ("withheld", _l("Nobody")),
         ],
+        render_kw={"required": True},
         validate_choice=False,
     )
     corrections = BooleanField(_l("Allow editorial corrections"))
@@ -143,9 +145,8 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
     reason = TextAreaField(_l("Reason for declining (optional)"), [Optional(), Length(max=2_000)])
 
     def require_choices(self, *, has_list: bool) -> None:
-        """Have the browser and the next submission insist on the naming, and on the listing of a list."""
+        """Make the next submission insist on the naming, and on the listing of a list."""
         self.required_choices.data = "naming listing" if has_list else "naming"
-        self.naming.flags.required = self.listing.flags.required = True
 
     @property
     def answer_arguments(self) -> dict[str, Any]:
