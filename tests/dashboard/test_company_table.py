@@ -170,8 +170,8 @@ def test_replacing_all_links_revokes_the_old_link_and_sends_a_new_one(app, offic
 
 def test_link_button_reports_a_former_member_and_ignores_an_external_back_url(app, office):
     office.send()
-    execute(sa.update(Member).where(Member.id == office.members[ACME]).values(left_at=office.staff.at))
     status = Status(app, office)
+    execute(sa.update(Member).where(Member.id == office.members[ACME]).values(left_at=office.staff.at))
     status.page.get_element_by_id("send-link").fields["back"] = "//elsewhere.example"
     assert "Nothing was sent, because this company has left the association." in status.press(ACME).text
     assert len(read_mail(JANE)) == 1
