@@ -114,6 +114,16 @@ def invalidate_challenges(session: Session, act: Actor, *, kind: str, person_id:
     )
 
 
+def invalidate_matching_challenges(
+    session: Session, act: Actor, *, kind: str, data: Mapping[str, Any], keep: int = 0
+) -> None:
+    """Invalidate the pending challenges of one kind that have exactly this *data*, but the newest *keep*."""
+    query = sa.select(Challenge).filter_by(kind=kind, data=dict(data), used_at=None)
+    newest_first = query.order_by(Challenge.created_at.desc(), Challenge.id.desc()).with_for_update()
+    for row in session.scalars(newest_first).all()[keep:]:
+        row.used_at = act.at
+
+
 def invalidate_all_challenges(session: Session, act: Actor, *, person_id: str) -> None:
     """Invalidate all of a person's pending challenges, such as emailed links and unfinished sign-ins."""
     session.execute(

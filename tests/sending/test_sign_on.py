@@ -153,6 +153,41 @@ def test_request_accepts_no_code_after_too_many_wrong_ones(visitor, monkeypatch)
     assert "Your request has been sent" in visitor.confirm()
 
 
+def read_codes():
+    return [email.splitlines()[1].strip() for email in read_emails("signoffs/code")]
+
+
+def test_reopened_link_has_the_request_until_it_is_confirmed(visitor, path):
+    visitor.ask()
+    visitor.submit(do="resend")
+    visitor.response = visitor.client.get(path)
+    assert "Harbourmaster" in visitor.response.text
+    assert "Your request has been sent" in visitor.submit(email_code=read_codes()[0])
+    assert "Harbourmaster" not in visitor.client.get(path).text
+
+
+def test_browsers_share_three_codes_and_using_one_ends_all(app, office, path):
+    visitors = [Visitor(app, path) for _ in range(4)]
+    for visitor in visitors:
+        visitor.ask()
+    sent = read_codes()
+    visitors[0].submit(422, email_code=sent[0])
+    assert office.column("SELECT wrong_codes FROM sign_on_request") == [1] * 4
+    assert "Your request has been sent" in visitors[3].submit(email_code=sent[1])
+    visitors[2].submit(422, email_code=sent[2])
+
+
+@pytest.mark.parametrize("is_same_browser", [True, False])
+def test_code_does_not_confirm_another_address(app, visitor, path, is_same_browser):
+    visitor.ask(email="mere@strasse.example")
+    if is_same_browser:
+        visitor.submit(do="change")
+    else:
+        visitor = Visitor(app, path)
+    visitor.ask(email="mere@straße.example")
+    visitor.submit(422, email_code=read_codes()[0])
+
+
 def test_typed_text_is_in_neither_code_email_nor_log(visitor, office):
     visitor.ask()
     visitor.confirm()

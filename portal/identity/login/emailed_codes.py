@@ -19,21 +19,35 @@ from portal.core.errors import NotFound
 from portal.identity import challenges, rate_limits
 from portal.identity.people.email_addresses import address_key
 
+MAX_LIVE_CODES: Final = 3
+"""How many emailed codes are accepted at a time. Another ends the oldest."""
 _KIND: Final = "sign-in-code"
 _DIGITS: Final = 10
 
 
-def issue_code(session: Session, act: Actor, *, email: str, valid_for: timedelta) -> tuple[str, str]:
-    """Return a token for the browser and a code for the address, known or not. Raises `RateLimitExceeded`."""
+def create_browser_token() -> str:
+    """Return a new token with which a browser asks for codes and presents them."""
+    return secrets.token_urlsafe(32)
+
+
+def issue_code(
+    session: Session, act: Actor, *, email: str, valid_for: timedelta, browser_token: str = ""
+) -> tuple[str, str]:
+    """Return a token for the browser and a code for the address, known or not. Raises `RateLimitExceeded`.
+
+    Pass the *browser_token* if there is one already, so that its earlier codes stay valid.
+    """
     rate_limits.count_attempt(session, act, limits=_get_limits("sign-in-code-email", act, email))
-    browser_token, code = secrets.token_urlsafe(32), f"{secrets.randbelow(10**_DIGITS):0{_DIGITS}}"
-    token = _combine(browser_token, email, code)
-    challenges.issue_challenge(session, act, kind=_KIND, valid_for=valid_for, token=token)
+    browser_token = browser_token or create_browser_token()
+    code = f"{secrets.randbelow(10**_DIGITS):0{_DIGITS}}"
+    token, asker = _combine(browser_token, email, code), _identify_asker(browser_token, email)
+    challenges.invalidate_matching_challenges(session, act, kind=_KIND, data=asker, keep=MAX_LIVE_CODES - 1)
+    challenges.issue_challenge(session, act, kind=_KIND, valid_for=valid_for, data=asker, token=token)
     return browser_token, code
 
 
 def consume_code(session: Session, act: Actor, *, email: str, browser_token: str, code: str) -> bool:
-    """Use up the code, or count a wrong guess and return False.
+    """Use up all the browser's codes for the address, or count a wrong guess and return False.
 
     The caller must commit in either case. Raises `RateLimitExceeded`.
     """
@@ -44,6 +58,9 @@ def consume_code(session: Session, act: Actor, *, email: str, browser_token: str
         challenges.consume_challenge(session, act, kind=_KIND, token=token, refusal=NotFound())
     except NotFound:
         return False
+    challenges.invalidate_matching_challenges(
+        session, act, kind=_KIND, data=_identify_asker(browser_token, email)
+    )
     rate_limits.refund_attempt(session, act, limits=guesses)
     rate_limits.refund_attempt(session, act, limits=_get_limits("sign-in-code-email", act, email))
     return True
@@ -51,6 +68,11 @@ def consume_code(session: Session, act: Actor, *, email: str, browser_token: str
 
 def _get_limits(name: str, act: Actor, email: str) -> tuple[rate_limits.RateLimit, ...]:
     return rate_limits.get_rate_limits(name, act, account=address_key(email))
+
+
+def _identify_asker(browser_token: str, email: str) -> dict[str, str]:
+    """Return what one browser's codes for an address share, so that a stranger cannot end them."""
+    return {"asker": digest_of([browser_token, email.lower()])}
 
 
 def _combine(browser_token: str, email: str, code: str) -> str:

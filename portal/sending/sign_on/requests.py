@@ -170,6 +170,8 @@ def _store(
     if row is None or not _awaits_code(row, view):
         token = secrets.token_urlsafe(32)
         row = SignOnRequest(id=new_id(), letter_id=view.letter_id, token_hash=_hash(token), created_at=act.at)
+    elif row.email.lower() != application.email.lower():
+        row.code_hash = None  # A code that went to one address must not confirm another.
     for field in ("organisation", "location", "name", "title"):
         setattr(row, field, application.texts[field])
     row.state, row.round_id, row.language = RequestState.unconfirmed, view.id, act.language
@@ -206,11 +208,33 @@ def _confirm(session: Session, act: Actor, token: str, request_token: str, code:
         return row is not None and row.confirmed_at is not None
     shown = DisplayedDigests(row.revision_digest, None, row.consent_digest, row.frame_digest)
     _require_acceptable(session, view, shown)
-    if not codes.consume_code(session, act, row, code, counter=_get_mailbox(row.email)):
+    if not codes.consume_code(
+        session,
+        act,
+        row,
+        code,
+        counter=_get_mailbox(row.email),
+        others=_lock_other_requests(session, row, view),
+    ):
         return False
     row.state, row.confirmed_at = RequestState.pending, act.at
     log.append(session, act, REQUEST_CONFIRMED, row.id, {"letter": row.letter_id})
     return True
+
+
+def _lock_other_requests(session: Session, row: SignOnRequest, view: RoundView) -> list[SignOnRequest]:
+    """Return the address's other requests that await a code, such as one begun in another browser."""
+    query = sa.select(SignOnRequest).where(
+        SignOnRequest.letter_id == row.letter_id,
+        SignOnRequest.email_key == row.email_key,
+        SignOnRequest.id != row.id,
+        SignOnRequest.code_hash.is_not(None),
+    )
+    others = session.scalars(query.with_for_update().execution_options(populate_existing=True))
+    # `address_key` also equates different domains.
+    return [
+        other for other in others if other.email.lower() == row.email.lower() and _awaits_code(other, view)
+    ]
 
 
 def get_status(session: Session, act: Actor, *, token: str) -> RequestStatus:

@@ -26,6 +26,7 @@ from portal.sending.views.base import bp
 from portal.signoffs.forms.answers import restrict_consent_choices
 from portal.signoffs.forms.links import LinkForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
+from portal.signoffs.views import waiting_forms
 from portal.signoffs.views.answers import choose_text_language, wants_to_edit
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
 from portal.web.access import public
@@ -107,6 +108,11 @@ def sign_on(token: str) -> ResponseReturnValue:
     act, form = current_actor(), _SignOnForm()
     page = db.read(requests.load_page, act, token=token)
     action = request.form.get("do", "confirm" if "email_code" in request.form else "submit")
+    if request.method == "GET" and (
+        waiting := waiting_forms.restore_form(_build_form_key(page), _SignOnForm)
+    ):
+        problems = _refresh_digests(page, waiting)
+        return _render_form(page, waiting, problems) if problems else _render_code(page, waiting)
     if request.method == "GET" or wants_to_edit(form) or not form.validate():
         return _render_form(page, form)
     request_token = form.request_token.data or ""
@@ -115,6 +121,7 @@ def sign_on(token: str) -> ResponseReturnValue:
             requests.confirm_request(
                 act, token=token, request_token=request_token, code=form.email_code.data or ""
             )
+            waiting_forms.discard_forms(_build_form_key(page))
             return redirect(url_for("sending.sign_on_status", token=request_token), 303)
         application, files = form.read_application(), current_installation().files
         form.request_token.data = requests.submit_request(
@@ -125,23 +132,32 @@ def sign_on(token: str) -> ResponseReturnValue:
     except PortalError as error:
         render = _render_form if action == "submit" or isinstance(error, StaleDataError) else _render_code
         return add_retry_after((render(page, form, to_form_errors(error))[0], error.status), error)
+    waiting_forms.save_form(_build_form_key(page), form)
     return _render_code(page, form)
+
+
+def _build_form_key(page: requests.SignOnPage) -> str:
+    return f"sign-on:{page.round.letter_id}"
+
+
+def _refresh_digests(page: requests.SignOnPage, form: _SignOnForm) -> tuple[FieldError, ...]:
+    """Write the page's digests to the form, and report what has changed since the form was shown."""
+    digests = {
+        "revision": page.round.revision_digest,
+        "consents": page.round.consent_digest,
+        "frame": page.round.frame_digest,
+    }
+    return refresh_digest_fields(form, digests, STALE_CONTENT_MESSAGES)
 
 
 @apply_posted_language()
 def _render_form(
     page: requests.SignOnPage, form: _SignOnForm, problems: tuple[FieldError, ...] = ()
 ) -> tuple[str, int]:
-    round_view = page.round
-    if not form.is_submitted():
+    if not form.is_submitted() and not form.request_token.data:
         form.fill_consents(None)
-    restrict_consent_choices(form, round_view.frame, "")
-    digests = {
-        "revision": round_view.revision_digest,
-        "consents": round_view.consent_digest,
-        "frame": round_view.frame_digest,
-    }
-    problems = merge_form_errors(refresh_digest_fields(form, digests, STALE_CONTENT_MESSAGES), problems)
+    restrict_consent_choices(form, page.round.frame, "")
+    problems = merge_form_errors(_refresh_digests(page, form), problems)
     text_language = choose_text_language(page.document)
     html = render_template(
         "sending/sign_on.html", page=page, form=form, problems=problems, text_language=text_language

@@ -10,7 +10,7 @@ import secrets
 import unicodedata
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any, Final, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -24,6 +24,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.identity import rate_limits
 from portal.identity import service as identity
+from portal.identity.login.emailed_codes import MAX_LIVE_CODES
 from portal.identity.login.step_up import SIGN_IN_GRACE
 from portal.members.invitations.joining import join_by_code
 from portal.notifications import mailer, outbox
@@ -47,8 +48,14 @@ Result = TypeVar("Result")
 _CodeHolder = SignatureRequest | SignOnRequest
 
 
+class _LiveCode(NamedTuple):
+    row: _CodeHolder
+    hash: str
+    sent_at: datetime
+
+
 def send_code(session: Session, act: Actor, *, token: str) -> None:
-    """Email a code to the address that the link was sent to, replacing any earlier code.
+    """Email a code to the address that the link was sent to. The two codes before it stay valid.
 
     Raises `NotFound` for an invalid link, `Forbidden` if the signer must sign in instead, and
     `RateLimitExceeded`.
@@ -71,8 +78,10 @@ def send_request_code(session: Session, act: Actor, *, request_id: str | None) -
 
 
 def email_code(session: Session, act: Actor, row: _CodeHolder, context: Mapping[str, Any]) -> None:
-    """Replace the row's code and queue the email, with *context*. The caller limits the rate."""
+    """Add a code to the row and queue the email, with *context*. The caller limits the rate."""
     code = f"{secrets.randbelow(10**6):06}"
+    earlier = _list_live_codes(act, [row])[: MAX_LIVE_CODES - 1]
+    row.earlier_codes = [[live.hash, live.sent_at.isoformat()] for live in earlier] or None
     row.code_hash, row.code_sent_at = _hash_code(row, code), act.at
     queue_code_email(session, act, row.email, code, context)
 
@@ -91,17 +100,29 @@ def queue_code_email(session: Session, act: Actor, to: str, code: str, context: 
     )
 
 
-def consume_code(session: Session, act: Actor, row: _CodeHolder, code: str, *, counter: str) -> bool:
-    """Use up the locked row's code, or count a wrong guess against *counter* and return False.
+def consume_code(
+    session: Session,
+    act: Actor,
+    row: _CodeHolder,
+    code: str,
+    *,
+    counter: str,
+    others: Sequence[_CodeHolder] = (),
+) -> bool:
+    """Use up all the locked row's codes, or count a wrong guess against *counter* and return False.
 
+    *others* are locked rows for the same address, whose codes count as this row's.
     The caller must commit in either case. Raises `RateLimitExceeded`.
     """
     limits = rate_limits.get_rate_limits("code-guess", act, request=counter)
     rate_limits.count_attempt(session, act, limits=limits)
-    if not _is_correct(act, row, code):
-        row.wrong_codes += 1
+    holders = [row, *others]
+    if not _is_correct(act, holders, code):
+        for holder in holders:
+            holder.wrong_codes += 1
         return False
-    row.code_hash, row.wrong_codes = None, 0
+    for holder in holders:
+        holder.code_hash, holder.earlier_codes, holder.wrong_codes = None, None, 0
     rate_limits.refund_attempt(session, act, limits=limits)
     join_by_code(session, act, row.email)
     return True
@@ -242,11 +263,22 @@ def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> tupl
     return row, stage
 
 
-def _is_correct(act: Actor, row: _CodeHolder, code: str) -> bool:
-    if row.code_hash is None or row.code_sent_at is None or act.at >= row.code_sent_at + CODE_LIFETIME:
-        return False
+def _list_live_codes(act: Actor, rows: Sequence[_CodeHolder]) -> list[_LiveCode]:
+    """Return the codes that are accepted, newest first. Clearing ``code_hash`` ends all of a row's codes."""
+    sent = []
+    for row in rows:
+        if row.code_hash and row.code_sent_at:
+            sent.append(_LiveCode(row, row.code_hash, row.code_sent_at))
+            sent += [_LiveCode(row, key, datetime.fromisoformat(at)) for key, at in row.earlier_codes or ()]
+    sent.sort(key=lambda code: code.sent_at, reverse=True)
+    return [code for code in sent[:MAX_LIVE_CODES] if act.at < code.sent_at + CODE_LIFETIME]
+
+
+def _is_correct(act: Actor, rows: Sequence[_CodeHolder], code: str) -> bool:
     digits = "".join(unicodedata.normalize("NFKC", code).split())  # Accept full-width digits and spaces.
-    return digits.isascii() and hmac.compare_digest(row.code_hash, _hash_code(row, digits))
+    return digits.isascii() and any(
+        hmac.compare_digest(live.hash, _hash_code(live.row, digits)) for live in _list_live_codes(act, rows)
+    )
 
 
 def _hash_code(row: _CodeHolder, code: str) -> str:

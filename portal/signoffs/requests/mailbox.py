@@ -44,14 +44,17 @@ def accepts_codes(session: Session) -> bool:
     )
 
 
-def send_code(session: Session, act: Actor, *, email: str) -> str:
+def send_code(session: Session, act: Actor, *, email: str, browser_token: str = "") -> str:
     """Email a code if the address may use one, and return the token that the browser must present with it.
 
     Neither the result nor the errors, `ValidationError` and `RateLimitExceeded`, show whose address it is.
+    Pass the *browser_token* if there is one already, so that its earlier codes stay valid.
     """
     if error := get_email_error(email):
         raise ValidationError([FieldError("email", error)])
-    browser_token, code = emailed_codes.issue_code(session, act, email=email, valid_for=codes.CODE_LIFETIME)
+    browser_token, code = emailed_codes.issue_code(
+        session, act, email=email, valid_for=codes.CODE_LIFETIME, browser_token=browser_token
+    )
     if recipient := _find_recipient(session, email):
         context = {"member": None, "reader": "", "for_sign_in": True}
         codes.queue_code_email(session, act, recipient.email, code, context)

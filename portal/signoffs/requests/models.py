@@ -8,7 +8,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Id, Instant
+from portal.db import Base, Id, Instant, Json
 from portal.members.people.access import has_ended
 from portal.signoffs.models import Round
 
@@ -58,6 +58,9 @@ class SignatureRequest(Base):
     invitation_id: Mapped[str | None] = mapped_column(Id, comment="the invitation that its link also opens")
     code_hash: Mapped[str | None] = mapped_column(sa.String(64), comment="HMAC of the unused code")
     code_sent_at: Mapped[datetime | None] = mapped_column(Instant)
+    earlier_codes: Mapped[list[list[str]] | None] = mapped_column(
+        Json, comment="[HMAC, time sent] of the codes before code_hash; void while that is null"
+    )
     wrong_codes: Mapped[int] = mapped_column(comment="wrong guesses since the last correct code")
     draft_id: Mapped[str | None] = mapped_column(Id, comment="the revision that was last sent for comments")
     comments_due: Mapped[datetime | None] = mapped_column(Instant)

@@ -71,6 +71,9 @@ class SignOnRequest(Base):
     frame_digest: Mapped[str] = mapped_column(Digest)
     code_hash: Mapped[str | None] = mapped_column(sa.String(64), comment="HMAC of the unused code")
     code_sent_at: Mapped[datetime | None] = mapped_column(Instant)
+    earlier_codes: Mapped[list[list[str]] | None] = mapped_column(
+        Json, comment="[HMAC, time sent] of the codes before code_hash; void while that is null"
+    )
     wrong_codes: Mapped[int] = mapped_column(default=0)
     created_at: Mapped[datetime] = mapped_column(Instant)
     confirmed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the code was entered")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 
 from flask import g, render_template, request, url_for
 from flask import session as cookie
@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor, RequestGrant, get_code_request_id, is_mailbox_session
+from portal.core.digest import digest_of
 from portal.core.errors import FieldError, Forbidden, NotFound, PortalError
 from portal.identity import service as identity
 from portal.identity.views.login import start_browser_session
@@ -25,6 +26,7 @@ from portal.signoffs.forms.links import CodeForm
 from portal.signoffs.requests import codes, companies, grants, links, mailbox, scope
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.dto import LinkView
+from portal.signoffs.views import waiting_forms
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.company_binding import SIGNER_PARAMETER, ask_which_company, find_named_company
 from portal.signoffs.views.unsent_answers import UNSENT_ANSWERS_KEY
@@ -41,6 +43,8 @@ _COOKIE_KEY: Final = "signature_request"
 _OPENED_KEY: Final = "opened_requests"
 """The requests that an ordinary session has used, newest first, so that each tab can return to its own."""
 _MAX_OPENED: Final = 10
+
+_Form = TypeVar("_Form", bound=CodeForm)
 
 
 def load_link(token: str) -> LinkView:
@@ -111,10 +115,12 @@ def _reuse_code(link: LinkView, token: str) -> bool:
 def _start_code_session(grant: identity.SessionGrant, token: str, link: LinkView) -> None:
     stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
     others = [entry for entry in stored if entry.request_id != link.id][: code_sessions.MAX_CODE_SESSIONS - 1]
-    unsent = cookie.get(UNSENT_ANSWERS_KEY)
+    waiting_forms.discard_forms(link.id)
+    unsent = {
+        key: cookie[key] for key in (UNSENT_ANSWERS_KEY, waiting_forms.WAITING_FORMS_KEY) if cookie.get(key)
+    }
     start_browser_session(grant, keep=others)
-    if unsent:
-        cookie[UNSENT_ANSWERS_KEY] = unsent
+    cookie.update(unsent)
     current = StoredSession(grant.token, token, link.id, link.member_id, link.campaign_id, link.letter_id)
     code_sessions.store([current, *others])
     if stored and csrf_secret:  # The browser's first code replaced it, and the other tabs' forms now use it.
@@ -301,5 +307,19 @@ def _render_code_page(
     link: LinkView, token: str, form: CodeForm, problems: tuple[FieldError, ...], *, resent: bool = False
 ) -> ResponseReturnValue:
     form.letter.data = link.letter_id
+    target = form.data.get("next") or form.data.get("passage") or ""
+    waiting_forms.save_form(_build_form_key(link, type(form), target), form)
     page = render_template(form.template, link=link, token=token, form=form, problems=problems, resent=resent)
     return page, 422 if problems else 200
+
+
+def restore_form(link: LinkView, form_class: type[_Form], target: str = "") -> _Form | None:
+    """Return the form for which this browser awaits the link's code. *target* is the path it leads to."""
+    if link.needs_sign_in or is_holder(link):
+        return None
+    return waiting_forms.restore_form(_build_form_key(link, form_class, target), form_class)
+
+
+def _build_form_key(link: LinkView, form_class: type[CodeForm], target: str) -> str:
+    """Return the key of a waiting form. The target is hashed, because it can be of any length."""
+    return f"{link.id}:{digest_of([link.letter_id, form_class.__name__, target])[-16:]}"

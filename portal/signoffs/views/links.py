@@ -1,8 +1,8 @@
 """Pages under a personal link: read the letter, answer, confirm with an emailed code, and renew the link.
 
 The link alone shows the letter and the request. Of the company's data, it reveals only the names and logo
-that the letter would print. It stores nothing: the answer travels in the code page's form until the code is
-accepted.
+that the letter would print. It stores nothing: the answer travels in the code page's form, and waits in
+the browser's cookie, until the code is accepted.
 """
 
 from __future__ import annotations
@@ -23,7 +23,14 @@ from portal.members.views.logo import send_logo
 from portal.signoffs.answers.confirmation import check_link_answer
 from portal.signoffs.answers.entry import get_signatory_style
 from portal.signoffs.answers.signing_page import load_signing_page
-from portal.signoffs.forms.links import LinkForm, LinkTask, ResumeForm
+from portal.signoffs.forms.links import (
+    CodeForm,
+    DraftForm,
+    LinkForm,
+    LinkTask,
+    ResumeForm,
+    clean_passage_path,
+)
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.case import find_signed_supplement
 from portal.signoffs.requests.service import LinkView
@@ -72,6 +79,8 @@ def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[
 @with_link
 def link(opened: LinkView, token: str) -> ResponseReturnValue:
     """Show the letter, or lead to the page in ``next``. Posting checks the answer and needs a code."""
+    if request.method == "GET" and (page := _render_waiting_form(opened, token)):
+        return page
     if request.method == "GET" and (path := validate_local_path(request.args.get("next"))):
         if link_auth.is_holder(opened) or link_auth.has_own_seat(opened):
             return redirect(path, 303)
@@ -92,6 +101,22 @@ def link(opened: LinkView, token: str) -> ResponseReturnValue:
         or link_auth.require_code(opened, token, form)
         or _continue_signed_in(opened, form)
     )
+
+
+def _render_waiting_form(opened: LinkView, token: str) -> ResponseReturnValue | None:
+    """Return the code page that this browser left, or the letter if its answer can no longer be sent."""
+    if "edit" in request.args or "text" in request.args:
+        return None
+    form: CodeForm | None
+    if path := validate_local_path(request.args.get("next")):
+        form = link_auth.restore_form(opened, ResumeForm, path)
+    elif drafts.is_draft_link(opened):
+        form = link_auth.restore_form(opened, DraftForm, clean_passage_path(request.args.get("passage")))
+    else:
+        form = answer = link_auth.restore_form(opened, LinkForm)
+        if answer and (page := _render_if_rejected(opened, token, answer)):
+            return page
+    return render_template(form.template, link=opened, token=token, form=form, problems=()) if form else None
 
 
 @public(bp, "/sign/<token>/code", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES + MAX_BYTES)
@@ -162,6 +187,11 @@ def _render_if_unready(link_view: LinkView, token: str, form: LinkForm) -> Respo
     """Redisplay the letter if the form is not ready, or return None if it only needs the emailed code."""
     if wants_to_edit(form) or not form.validate() or link_view.needs_sign_in:
         return _render_letter(link_view, token, form)
+    return _render_if_rejected(link_view, token, form)
+
+
+def _render_if_rejected(link_view: LinkView, token: str, form: LinkForm) -> ResponseReturnValue | None:
+    """Redisplay the letter if the answer would be rejected, as when the letter has changed."""
     try:
         if form.task.data == LinkTask.sign:
             parse_titles(form.works_titles.data or "" if form.approves else "")

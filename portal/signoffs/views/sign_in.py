@@ -11,9 +11,11 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.errors import PortalError, RateLimitExceeded
 from portal.identity import service as identity
+from portal.identity.login.emailed_codes import create_browser_token
 from portal.identity.views.login import render_saved_form, start_browser_session
 from portal.signoffs.forms.links import SignInCodeForm
 from portal.signoffs.requests import mailbox
+from portal.signoffs.views import waiting_forms
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.unsent_answers import UNSENT_ANSWERS_KEY
 from portal.web import code_sessions
@@ -25,14 +27,26 @@ from portal.web.parameters import validate_local_path
 from portal.web.responses import add_retry_after
 
 _BROWSER_TOKEN_KEY: Final = "sign_in_code"  # noqa: S105 - the name of a cookie entry
+_FORM_KEY: Final = "sign-in"
 
 
 @bp.app_template_global("build_code_form")
 def _build_code_form(next_path: str | None, kept: str | None) -> SignInCodeForm | None:
     """Return the form with which a sign-in page offers a code, or None if the association accepts none."""
-    return (
-        SignInCodeForm(formdata=None, next=next_path, kept=kept) if db.fetch(mailbox.accepts_codes) else None
-    )
+    if not db.fetch(mailbox.accepts_codes):
+        return None
+    _get_browser_token()  # Set it now, so that both requests of a double tap use the same one.
+    return SignInCodeForm(formdata=None, next=next_path, kept=kept)
+
+
+def _get_browser_token() -> str:
+    return str(cookie.setdefault(_BROWSER_TOKEN_KEY, create_browser_token()))
+
+
+@bp.app_template_global("awaits_sign_in_code")
+def _awaits_code() -> bool:
+    """Return True if this browser has recently asked for a code, and can return to the page that takes it."""
+    return waiting_forms.has_form(_FORM_KEY)
 
 
 @public(bp, "/sign-in/code", ("GET", "POST"))
@@ -40,15 +54,17 @@ def _build_code_form(next_path: str | None, kept: str | None) -> SignInCodeForm 
 def sign_in_code() -> ResponseReturnValue:
     """Email a code, or check it and continue to Your letters, the requested page or an interrupted form."""
     if request.method == "GET":
-        return redirect(url_for("identity.sign_in"), 303)
+        waiting = waiting_forms.restore_form(_FORM_KEY, SignInCodeForm)
+        return _render_page(waiting) if waiting else redirect(url_for("identity.sign_in"), 303)
     form = SignInCodeForm()
     try:
         if form.email_code.raw_data and request.form.get("do") != "resend":
             return _enter_code(form)
-        cookie[_BROWSER_TOKEN_KEY] = db.run(mailbox.send_code, current_actor(), email=form.email.data)
+        db.run(mailbox.send_code, current_actor(), email=form.email.data, browser_token=_get_browser_token())
     except PortalError as error:
         status = error.status if isinstance(error, RateLimitExceeded) else 422
         return add_retry_after((_render_page(form, error), status), error)
+    waiting_forms.save_form(_FORM_KEY, form)
     return _render_page(form)
 
 

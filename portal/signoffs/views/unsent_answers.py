@@ -40,11 +40,16 @@ def save_answer(page: SigningPage, form: SignoffForm) -> bool:
     values |= form.entered_person or {}  # Empty values too, so that a cleared name stays cleared.
     answer = {"for": _identify(page), "earlier": form.earlier.data, "values": values}
     change = {UNSENT_ANSWERS_KEY: _load() | {page.line.member_id: answer}}
-    serializer = SecureCookieSessionInterface().get_signing_serializer(current_app)
-    if serializer is None or len(serializer.dumps({**cookie, **change})) > _MAX_COOKIE_BYTES:
+    if not fits_in_cookie(change):
         return False
     cookie.update(change)
     return True
+
+
+def fits_in_cookie(change: dict[str, Any]) -> bool:
+    """Return True if the cookie still has room to spare with these entries."""
+    serializer = SecureCookieSessionInterface().get_signing_serializer(current_app)
+    return serializer is not None and len(serializer.dumps({**cookie, **change})) <= _MAX_COOKIE_BYTES
 
 
 def restore_answer(page: SigningPage, form: SignoffForm) -> bool:

@@ -1,15 +1,20 @@
 """Personal links and emailed codes: storage, expiry, revocation, rate limits and when codes are not allowed."""
 
+import hmac
 from hashlib import sha256
+from types import SimpleNamespace
 
 import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.core.encryption import get_current_secret
 from portal.core.errors import Forbidden, NotFound, RateLimitExceeded, ValidationError
 from portal.identity import service as identity
+from portal.notifications import mailer
 from portal.signoffs.requests import codes
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.requests.recipients import list_round_recipients
 from tests.application.rows import insert
@@ -27,6 +32,12 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.support.sessions import ensure_authenticator
+
+
+@pytest.fixture
+def distinct_codes(monkeypatch):
+    numbers = iter(range(700_001, 700_100))
+    monkeypatch.setattr(codes, "secrets", SimpleNamespace(randbelow=lambda _limit: next(numbers)))
 
 
 def open_link(token, **later):
@@ -110,9 +121,8 @@ def test_reminder_adds_link_and_earlier_link_stays_valid(vote):
 def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
     token, other = send_request(vote), send_request(vote, "other@company.example", 1)
     get_code(other)
-    replaced, code = get_code(token), get_code(token)
+    code = get_code(token)
     for attempt in (
-        lambda: use_code(token, replaced),
         lambda: use_code(other, code),
         lambda: use_code(token, ""),
     ):
@@ -123,6 +133,63 @@ def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
     assert use_code(token, code.translate(str.maketrans("0123456789", "０１２３４５６７８９")))
     with pytest.raises(ValidationError):
         use_code(token, code)
+
+
+@pytest.mark.both_databases
+@pytest.mark.parametrize("used", [1, 3])
+def test_fourth_code_ends_the_oldest_and_using_one_ends_all(vote, distinct_codes, used):
+    token = send_request(vote)
+    sent = [get_code(token, minutes=minutes) for minutes in (0, 1, 2, 8)]
+    assert not [code for code in sent if f"'{code}'" in dump_database()]
+    with pytest.raises(ValidationError):
+        use_code(token, sent[0], minutes=8)
+    assert use_code(token, sent[used], minutes=8)
+    for code in sent[1:]:
+        with pytest.raises(ValidationError):
+            use_code(token, code, minutes=8)
+
+
+def test_new_code_does_not_extend_an_earlier_one(vote, distinct_codes):
+    token = send_request(vote)
+    first, second = get_code(token), get_code(token, minutes=9)
+    with pytest.raises(ValidationError):
+        use_code(token, first, minutes=11)
+    assert use_code(token, second, minutes=11)
+
+
+def test_clearing_the_latest_code_ends_earlier_ones_for_good(vote, distinct_codes):
+    token = send_request(vote)
+    first, _second = get_code(token), get_code(token)
+    clear = sa.update(SignatureRequest).values(code_hash=None)  # As restoring a backup does.
+    db.run(lambda session, _act: session.execute(clear).close(), vote.staff)
+    with pytest.raises(ValidationError):
+        use_code(token, first)
+    get_code(token)
+    with pytest.raises(ValidationError):
+        use_code(token, first)
+
+
+def test_code_stored_by_version_0_5_works_after_another_is_sent(vote):
+    token, key = send_request(vote), get_current_secret(mailer.get_mailer().secret_key).encode()
+    stored = hmac.new(key, f"rensho/email-code/1\n{open_link(token).id}\n123456".encode(), "sha256")
+    store = sa.update(SignatureRequest).values(
+        code_hash=stored.hexdigest(), code_sent_at=anonymous_actor().at
+    )
+    db.run(lambda session, _act: session.execute(store).close(), vote.staff)
+    get_code(token)
+    assert use_code(token, "123456")
+
+
+def test_new_code_does_not_reset_wrong_guesses(vote, monkeypatch):
+    monkeypatch.setattr(codes, "MAX_WRONG_CODES", 2)
+    token, sent = send_request(vote), []
+    for _ in range(2):
+        sent.append(get_code(token))
+        with pytest.raises(ValidationError):
+            use_code(token, "wrong")
+    for code in sent:
+        with pytest.raises(Forbidden, match="Too many"):
+            use_code(token, code)
 
 
 @pytest.mark.asvs("6.6.3")

@@ -33,9 +33,9 @@ def visitor(network=0, **later):
     return replace(anonymous_actor(**later), address=f"192.0.2.{network}")
 
 
-def ask(email=EMAIL, act=None):
+def ask(email=EMAIL, act=None, browser_token=""):
     """Request a code, and return the arguments of `sign_in`. The code is None if none was ever emailed."""
-    browser_token = db.run(mailbox.send_code, act or visitor(), email=email)
+    browser_token = db.run(mailbox.send_code, act or visitor(), email=email, browser_token=browser_token)
     sent = read_secrets("signoffs/code", email.lower())
     return {"email": email, "browser_token": browser_token, "code": sent[-1]["code"] if sent else None}
 
@@ -68,6 +68,20 @@ def test_code_has_ten_digits_and_works_once_for_ten_minutes_for_its_browser_and_
     assert list_companies(mailbox.sign_in(visitor(), **own)) == [vote.member_ids[0]]
     with pytest.raises(ValidationError):
         mailbox.sign_in(visitor(), **own)
+
+
+@pytest.mark.both_databases
+def test_browser_has_three_live_codes_and_using_one_ends_all(vote):
+    send_request(vote)
+    elsewhere = ask(act=visitor(9))
+    sent = [ask(act=visitor(number), browser_token="browser") for number in range(4)]
+    with pytest.raises(ValidationError):
+        mailbox.sign_in(visitor(), **sent[0])
+    assert mailbox.sign_in(visitor(), **sent[1])
+    for code in sent[1:]:
+        with pytest.raises(ValidationError):
+            mailbox.sign_in(visitor(), **code)
+    assert mailbox.sign_in(visitor(), **elsewhere)
 
 
 def test_twenty_wrong_guesses_lock_the_address_for_a_day_but_not_its_link(vote):

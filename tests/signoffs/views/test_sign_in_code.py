@@ -63,6 +63,14 @@ def test_every_address_gets_the_same_pages(site, round_id):
     assert ask_for_code(site, "no address").value("email") == "no address"
 
 
+def test_reopened_sign_in_page_takes_the_first_of_two_codes(site, round_id):
+    request_signer(site, round_id)
+    page = ask_for_code(site, path=f"/rounds/{round_id}/sign").press("Send a new code").open("/sign-in")
+    page = page.open(*page.html.xpath("//a[.='I already have a code']/@href"))
+    page = page.press("Sign in", email_code=read_secrets("signoffs/code")[0]["code"])
+    assert page.path == f"/rounds/{round_id}/sign"
+
+
 def test_one_code_signs_for_two_companies_in_parallel_tabs(site, round_id, signing_page):
     second = signing_page.open(f"{signing_page.path}?signer={request_signature(site, round_id, 1).id}")
     receipt = signing_page.press("Approve and sign", title="Counsel", naming="unnamed")

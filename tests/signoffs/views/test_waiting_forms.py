@@ -1,0 +1,96 @@
+"""A signer closes the code page, reads the code and opens the link again."""
+
+import random
+from datetime import timedelta
+
+import pytest
+
+from portal.signoffs.views import waiting_forms
+from tests.signoffs.views.browsing import open_link
+from tests.signoffs.views.test_sign_in_code import request_signature
+from tests.support.scenarios import link_signer, voting_site
+from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
+
+site, round_id = voting_site.site, link_signer.round_id  # the fixtures
+pytestmark = pytest.mark.integration
+TYPED = {"title": "Harbourmaster", "naming": "unnamed", "listing": "withheld", "corrections": None}
+
+
+@pytest.fixture
+def link(site, round_id):
+    request_signer(site, round_id)
+    return open_link(site)
+
+
+def asks_for_code(page):
+    return bool(page.html.xpath("//input[@name='email_code']"))
+
+
+def enter_first_code(page):
+    return page.press("Confirm and sign", email_code=read_secrets("signoffs/code")[0]["code"])
+
+
+def test_reopened_link_has_the_whole_answer_and_sends_nothing(site, round_id, link):
+    link.press("Approve and sign", **TYPED)
+    page = link.open(link.path)
+    assert {name: page.value(name) for name in TYPED} == TYPED
+    assert (len(read_secrets("signoffs/code")), get_answer(site, round_id)) == (1, None)
+    enter_first_code(page)
+    assert get_answer(site, round_id).consents.naming == "unnamed"
+    with link.client.session_transaction() as cookie:
+        assert waiting_forms.WAITING_FORMS_KEY not in cookie
+
+
+def test_another_browser_has_no_answer_but_takes_the_code(site, round_id, link):
+    link.press("Approve and sign", **TYPED)
+    other = open_link(site)
+    assert (asks_for_code(other), other.value("naming")) == (False, None)
+    enter_first_code(other.press("Approve and sign", title="Director", naming="addressee"))
+    assert get_answer(site, round_id).consents.naming == "addressee"
+
+
+def test_answer_is_not_restored_for_a_new_request(site, round_id, link):
+    link.press("Approve and sign", **TYPED)
+    request_signature(site, round_id, 0, "successor@company.example")
+    page = open_link(site, "successor@company.example", beside=link)
+    assert (asks_for_code(page), page.value("naming")) == (False, None)
+
+
+def test_letter_is_shown_again_if_a_digest_has_changed(link):
+    link.press("Approve and sign", **TYPED)
+    with link.client.session_transaction() as cookie:
+        (entry,) = cookie[waiting_forms.WAITING_FORMS_KEY]
+        values = dict(entry["values"]) | {"revision": "sha256:" + "0" * 64}
+        cookie[waiting_forms.WAITING_FORMS_KEY] = [entry | {"values": list(values.items())}]
+    page = link.open(link.path)
+    assert (page.status, asks_for_code(page), page.value("naming")) == (422, False, "unnamed")
+
+
+def test_answer_too_long_for_the_cookie_must_be_entered_again(site, round_id, link):
+    numbers = random.Random(1)
+    titles = "\n".join(f"Work {numbers.getrandbits(256):x}" for _ in range(100))
+    link.press("Approve and sign", **TYPED, works_titles=titles)
+    page = link.open(link.path)
+    assert "too long to keep" in page.text
+    assert (asks_for_code(page), page.value("naming")) == (False, None)
+    enter_first_code(page.press("Approve and sign", **TYPED, works_titles=titles))
+    assert get_answer(site, round_id).works == 100
+
+
+def test_answer_is_forgotten_after_its_lifetime(link, monkeypatch):
+    monkeypatch.setattr(waiting_forms, "_LIFETIME", timedelta(0))
+    link.press("Approve and sign", **TYPED)
+    assert not asks_for_code(link.open(link.path))
+
+
+def test_code_page_for_another_task_leads_back_to_the_letter(link):
+    link.press("Ask someone else to sign")
+    page = link.open(link.path)
+    assert (asks_for_code(page), page.value("task")) == (True, "delegate")
+    assert "Review and sign" in page.open(*page.html.xpath("//a[.='Back to letter']/@href")).text
+
+
+def test_link_to_another_page_offers_the_code_field_again(link):
+    path = f"{link.path}?next=/"
+    link.open(path).press("Continue")
+    assert asks_for_code(link.open(path))
