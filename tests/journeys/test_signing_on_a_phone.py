@@ -58,7 +58,6 @@ def close_page_to_read_code(journey, email, works=()):
     open_tab(member).close()
     for text in ("Director", "Name us publicly", *works):
         member.see(text)
-    member.page.screenshot(path=journey.folder / "reopened.png", full_page=True)
     enter_code(journey, member, "Confirm and sign")
     member.see("Your answer has been recorded.")
     assert member.take_counts() == Counts(4, 2, 1)

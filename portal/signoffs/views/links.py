@@ -114,6 +114,9 @@ def _render_waiting_form(opened: LinkView, token: str) -> ResponseReturnValue | 
         form = link_auth.restore_form(opened, DraftForm, clean_passage_path(request.args.get("passage")))
     else:
         form = answer = link_auth.restore_form(opened, LinkForm)
+        is_open = opened.round is not None and opened.round.accepts_answers(current_actor().at)
+        if answer and answer.task.data == LinkTask.sign and not is_open:
+            return None
         if answer and (page := _render_if_rejected(opened, token, answer)):
             return page
     return render_template(form.template, link=opened, token=token, form=form, problems=()) if form else None

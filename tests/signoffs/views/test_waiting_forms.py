@@ -33,7 +33,8 @@ def enter_first_code(page):
 def test_reopened_link_has_the_whole_answer_and_sends_nothing(site, round_id, link):
     link.press("Approve and sign", **TYPED)
     page = link.open(link.path)
-    assert {name: page.value(name) for name in TYPED} == TYPED
+    sent = dict(page.html.get_element_by_id("answer-form").form_values())
+    assert {name: sent.get(name) for name in TYPED} == TYPED
     assert (len(read_secrets("signoffs/code")), get_answer(site, round_id)) == (1, None)
     enter_first_code(page)
     assert get_answer(site, round_id).consents.naming == "unnamed"

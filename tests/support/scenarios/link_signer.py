@@ -39,7 +39,8 @@ class Signer:
 
     def start(self, status=200, **answer):
         """Press "Approve and sign" and return the next page."""
-        fields = read_defaults(self.client.get(self.path).text) | {"title": "General Counsel", "task": ""}
+        letter = self.client.get(f"{self.path}?edit=1")  # Not the code page of an earlier attempt.
+        fields = read_defaults(letter.text) | {"title": "General Counsel", "task": ""}
         response = self.client.post(self.path, data={"naming": "public"} | fields | answer)
         assert response.status_code == status, response.text[:4000]
         return response.text
