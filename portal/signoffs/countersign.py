@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -41,6 +41,7 @@ from portal.signoffs.rounds.closing import take_snapshot
 from portal.signoffs.rounds.queries import build_round_view, get_countersigning, get_round_row
 from portal.signoffs.rounds.returning import refuse_countersigning
 from portal.signoffs.schedule.changes import require_changes_seen
+from portal.signoffs.schedule.entries import list_returned
 from portal.signoffs.seat_check import require_live_seat
 from portal.signoffs.signatures import Signature, find_own_signature
 
@@ -67,6 +68,7 @@ def countersign_letter(
     changes_digest: str | None = None,
     entries: str | None = None,
     translations: Mapping[str, str] | None = None,
+    include_lists: Collection[str] = (),
 ) -> CountersigningView:
     """Record an officer's countersignature on a carried letter.
 
@@ -76,6 +78,7 @@ def countersign_letter(
     *changes_digest* identifies the changes since closing that were displayed, if any were.
     *entries* is the manifest of the displayed signatories and works; the evidence records its digest.
     *translations* has the officer's ``latin_name`` and ``english_title`` (see `translate_officer`).
+    *include_lists* has the ids of the signed submissions to include although staff returned their lists.
 
     Raises `StaleDataError` if a digest differs, and `Conflict` if the round is not carried, was returned to
     drafting or has lost its quorum.
@@ -105,14 +108,21 @@ def countersign_letter(
     _require_countersignable(session, act, view, countersigning)
     take_snapshot(session, act, row, SnapshotEvent.countersigned)
     require_changes_seen(session, round_id, act.at, changes_digest, entries)
+    _require_includable(session, act, view, include_lists)
     names, title = _get_printed_name_and_title(session, act, letter.languages)
     officer = translate_officer(session, act, names, title, translations or {})
-    _insert_countersignature(session, act, view, officer, authority, entries)
+    _insert_countersignature(session, act, view, officer, authority, entries, include_lists=include_lists)
     if _complete_if_fully_signed(session, act, row, countersigning) and ask_to_issue:
         emails.notify_staff(
             session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,)
         )
     return _to_countersigning_view(session, row)
+
+
+def _require_includable(session: Session, act: Actor, view: RoundView, chosen: Collection[str]) -> None:
+    returned = list_returned(session, view, act.at) if chosen else ()
+    if not set(chosen) <= {item.submission_id for item in returned if item.can_include}:
+        raise StaleDataError(msg("The list has changed since you opened it. Review it and try again."))
 
 
 def _insert_countersignature(
@@ -122,6 +132,8 @@ def _insert_countersignature(
     officer: PrintedOfficer,
     authority: Mapping[str, Any] | None,
     entries: str | None,
+    *,
+    include_lists: Collection[str],
 ) -> None:
     """Store and log the actor's countersignature, with the current tally in its evidence."""
     verdict = tally.get_verdict(session, view.id, act.at)
@@ -140,6 +152,8 @@ def _insert_countersignature(
     )
     if entries is not None:
         document["shown"]["entries"] = digest_of(entries)
+    if include_lists:
+        document["included_lists"] = sorted(set(include_lists))
     if officer.translations:
         document["translations"] = officer.translations
     session.add(

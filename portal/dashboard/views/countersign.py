@@ -45,6 +45,7 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
             changes_digest=request.form.get("changes"),
             entries=request.form.get("entries"),
             translations=form.translations,
+            include_lists=request.form.getlist("include_list"),
             house=installation,
             accept_overdue=bool(request.form.get("accept_overdue")),
             accept_empty_annex=accepts_empty_annex(),
@@ -89,6 +90,7 @@ def countersign(round_id: str) -> ResponseReturnValue:
                 changes_digest=request.form.get("changes"),
                 entries=request.form.get("entries"),
                 translations=form.translations,
+                include_lists=request.form.getlist("include_list"),
             )
             return flash_and_redirect(msg("Letter countersigned."), "signoffs.show", round_id=round_id)
     return render_countersign_page(act, round_id, form=form, problems=form.problems)

@@ -149,6 +149,7 @@ def countersign_and_issue(
     accept_restored: bool = True,
     keep: Collection[str] = (),
     translations: Mapping[str, str] | None = None,
+    include_lists: Collection[str] = (),
 ) -> IssueView | None:
     """Countersign a letter and, if that was the last signature needed, reserve it in the same transaction.
 
@@ -174,6 +175,7 @@ def countersign_and_issue(
         changes_digest=changes_digest,
         entries=entries,
         translations=translations,
+        include_lists=include_lists,
     )
     if after != before.countersigning and after.state == "complete":
         return _reserve(

@@ -42,6 +42,7 @@ class AdoptedUpload:
     campaign_id: str
     task_id: str | None = None
     submitted: bool = False
+    digest: str = ""
 
 
 def get_own_stage(
@@ -148,9 +149,11 @@ def adopt_upload(
         _notify_if_signed(session, act, stage.round, member_id, shown)
     if has_errors or task_id is not None:
         return AdoptedUpload(campaign_id, task_id)
-    works.submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent)
+    submission = works.submit_list(
+        session, act, campaign_id=campaign_id, member_id=member_id, consent=consent
+    )
     confirmation.report_unsigned_list(session, act, campaign_id=campaign_id, member_id=member_id)
-    return AdoptedUpload(campaign_id, submitted=True)
+    return AdoptedUpload(campaign_id, submitted=True, digest=submission.digest)
 
 
 def get_default_listing(session: Session, saved: works.ListView) -> works.WorkListing:

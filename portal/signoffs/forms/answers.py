@@ -109,7 +109,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     asks_list = HiddenField()  # Sent by the page's button, so released clients are not asked to choose.
     works_choice = HiddenField()  # Without a list: `NO_LIST`, or the id of the submission to reuse.
     shown_list = HiddenField()  # See `ListEntry`. Without it, signing leaves a saved list alone.
-    works_titles = TextAreaField(_l("Your works, one title per line"), validators=[Length(max=8_000)])
+    works_titles = TextAreaField(_l("Your works, one title per line"))  # See `read_typed_works`.
     decision = RadioField(
         _l("Your company’s answer"),
         choices=[
@@ -216,6 +216,11 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
         if self.decision.data == Decision.decline:
             fields.append(self.reason)
         return [_describe_field(field) for field in fields if field.data]
+
+    @property
+    def answer_details(self) -> list[tuple[str, str]]:
+        """`typed_answer` without the works, for a page that lists them."""
+        return [detail for detail in self.typed_answer if detail[0] != self.works_titles.label.text]
 
     def fill(self, content: Mapping[str, Any]) -> None:
         """Populate the form from a prepared answer (see `serialize_answer`)."""

@@ -28,7 +28,10 @@ from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.schedule import snapshots
+from portal.signoffs.schedule.returned_lists import list_inclusions
 from portal.signoffs.sign_on.entries import restrict_entries
+from portal.works.service import list_removed_numbers, load_submission_rows
+from portal.works.submissions.latest import list_returned_submission_ids
 
 _DIGEST_LENGTH: Final = 24
 _MAX_DIFFERENCES: Final = 50
@@ -51,6 +54,37 @@ class LetterEntry:
     def token(self) -> str:
         """The entry's part of the manifest, in which spaces separate the entries."""
         return ".".join((self.line.member_id, *self.digests))
+
+
+@dataclass(frozen=True)
+class ReturnedList:
+    """A signed list that staff have returned. ``can_include`` is False once an officer has left it out."""
+
+    line: RollLine
+    submission_id: str
+    titles: list[str]
+    can_include: bool
+    is_included: bool
+
+
+def list_returned(session: Session, view: RoundView, at: datetime) -> list[ReturnedList]:
+    """Return the signatories' returned lists, with the works that their companies have not removed."""
+    signed = snapshots.get_signed_submissions(get_signatures(session, view, at).values())
+    returned_ids = list_returned_submission_ids(session, tuple(sorted(signed.values())))
+    if not returned_ids:
+        return []
+    lines, inclusions, lists = _get_lines(session, view), list_inclusions(session, view.id), []
+    restrictions = snapshots.get_restrictions(session, view.id, signed.values())
+    for member_id, key in signed.items():
+        if key in returned_ids:
+            removed = list_removed_numbers(restrictions, key)
+            numbered = enumerate(load_submission_rows(session, key).fields["title"], 1)
+            titles = [title for number, title in numbered if number not in removed]
+            is_agreed = all(key in included for included in inclusions)
+            lists.append(
+                ReturnedList(lines[member_id], key, titles, is_agreed, is_agreed and bool(inclusions))
+            )
+    return lists
 
 
 def get_signatures(session: Session, view: RoundView, at: datetime) -> dict[str, SignoffView]:

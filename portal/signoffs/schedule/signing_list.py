@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from sqlalchemy.orm import Session
@@ -13,16 +12,12 @@ from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.signoffs.answers.participation import get_default_listing, get_own_stage, join_letter
 from portal.signoffs.schedule.earlier_lists import copy_earlier_list
+from portal.signoffs.schedule.typed_titles import strip_list_markers
 from portal.works import service as works
 from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns, parse_work_columns
 from portal.works.lists import service as lists
 from portal.works.lists.earlier_restrictions import inherit_listings
-
-# An ASCII marker needs a space after it, unlike "1.5 Degrees" or "-30-", unless non-ASCII text follows.
-_LIST_MARKER = re.compile(
-    r"(?:[(（]?(?P<number>\d{1,5})(?:[.)](?![!-~])|[．）、](?!\d)|\t)|[-*–](?=\s)|[•・●◦▪·\uf0b7])\s*(?=\S)"
-)
 
 
 class UnseenListError(StaleDataError):
@@ -38,18 +33,20 @@ class ListEntry:
 
     ``shown`` is the digest of the submission, or the version of the saved list, that the form displayed.
     ``earlier_id`` is the submission from another case that the signer chose to reuse.
+    ``left_out`` has the typed titles that the signer saw left out and did not keep.
     """
 
     titles: str
     shown: str
     earlier_id: str
+    left_out: Collection[str] = ()
 
 
 def parse_titles(text: str) -> list[works.WorkRow]:
     """Return a work for each distinct line. Raises `ValidationError` for a line that cannot be a title."""
     lines = {number: line.strip() for number, line in enumerate(text.splitlines(), 1) if line.strip()}
     numbers, problems = list(lines), []
-    titles = _strip_list_markers(list(lines.values()))
+    titles = strip_list_markers(list(lines.values()))
     for number, title in zip(numbers, titles, strict=True):
         if "\t" in title:
             message = msg(
@@ -69,15 +66,6 @@ def parse_titles(text: str) -> list[works.WorkRow]:
     return list({row.title: row for row in rows}.values())
 
 
-def _strip_list_markers(lines: list[str]) -> list[str]:
-    """Remove the markers if every line has a bullet, or the lines are numbered in order from 1."""
-    markers = [marker for line in lines if (marker := _LIST_MARKER.match(line))]
-    numbers = [int(marker["number"]) for marker in markers if marker["number"]]
-    if len(markers) < len(lines) or (numbers and numbers != list(range(1, len(lines) + 1))):
-        return lines
-    return [marker.string[marker.end() :] for marker in markers]
-
-
 def is_submitted_by_signing(saved: works.ListView) -> bool:
     """Return True for a list that is ready. One that was returned or has errors must be corrected first."""
     return saved.state == "draft" and saved.count > 0 and not saved.to_mend
@@ -92,7 +80,7 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
     if stage.round_id != round_id or not stage.is_open(act.at) or not stage.collects_works:
         return None
     campaign_id, member_id = stage.campaign_id, act.member_id or ""
-    rows = parse_titles(entry.titles)
+    rows = [row for row in parse_titles(entry.titles) if row.title not in entry.left_out]
     if not (rows or entry.earlier_id or lists.read_list(session, campaign_id, member_id)):
         return None
     join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.

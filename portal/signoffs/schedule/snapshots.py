@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import Round, RoundSnapshot, RoundState, SnapshotEvent
+from portal.signoffs.schedule.returned_lists import find_omissions
 from portal.works import service as works
 
 
@@ -80,6 +81,13 @@ def get_restrictions(session: Session, round_id: str, submission_ids: Iterable[s
     )
 
 
+def _get_letter_restrictions(session: Session, round_id: str, signed: Collection[str]) -> works.Restrictions:
+    """Return `get_restrictions`, with the returned lists that the letter leaves out."""
+    return works.merge_restrictions(
+        get_restrictions(session, round_id, signed), find_omissions(session, round_id, signed)
+    )
+
+
 def count_removed_works(session: Session, row: Round, signoffs: Collection[SignoffView]) -> dict[str, int]:
     """Count, by member id, the signed works that were removed before the round closed."""
     signed = get_signed_submissions(signoffs)
@@ -95,9 +103,9 @@ def count_removed_works(session: Session, row: Round, signoffs: Collection[Signo
 
 
 def list_removed_titles(session: Session, round_id: str, signoffs: Iterable[SignoffView]) -> list[str]:
-    """Return the titles, in every language, of the works that were removed after these sign-offs."""
+    """Return the titles, in every language, of the works removed or returned after these sign-offs."""
     signed = get_signed_submissions(signoffs).values()
-    restrictions = get_restrictions(session, round_id, signed)
+    restrictions = _get_letter_restrictions(session, round_id, signed)
     titles: list[str] = []
     for submission_id in signed:
         if numbers := works.list_removed_numbers(restrictions, submission_id):
@@ -116,7 +124,7 @@ def build_round_schedule(
 ) -> tuple[works.ScheduleRow, ...]:
     """Build the round's schedule from the signed submissions, as `works.build_works_schedule` does."""
     basis = _get_basis(session, round_id, campaign_id, submission_ids)
-    restrictions = get_restrictions(session, round_id, submission_ids.values())
+    restrictions = _get_letter_restrictions(session, round_id, submission_ids.values())
     return works.build_works_schedule(session, campaign_id, submission_ids, basis, restrictions, is_marked)
 
 

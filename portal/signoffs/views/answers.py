@@ -119,11 +119,14 @@ def keep_answer(round_id: str, form: SignoffForm) -> ResponseReturnValue | None:
     return render_signing_page(page, form, (FieldError("", message),))
 
 
-def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseReturnValue:
-    """Prepare or record the answer in a validated form. Otherwise ask to confirm it, or show the errors."""
+def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str = "") -> ResponseReturnValue:
+    """Prepare or record the answer in a validated form. Otherwise ask to confirm it, or show the errors.
+
+    *uploaded* is as in `submit_works`.
+    """
     prepares = request.form.get("do") == "prepare"
     try:
-        submit_works(act, round_id, form, signs=not prepares)
+        submit_works(act, round_id, form, signs=not prepares, uploaded=uploaded)
         if prepares:
             db.run(
                 service.prepare_answer,
@@ -243,6 +246,24 @@ def render_signing_page(
         **link,
     )
     return html, 422 if problems or form.errors else 200
+
+
+def restore_approval(page: SigningPage) -> SignoffForm | None:
+    """Return the plain first approval that a signer left for another page, if the letter is unchanged."""
+    own = page.own
+    if own is None or not (page.can_answer and own.context.places):
+        return None
+    if own.ballot.acts or own.context.prepared or own.context.two_people:
+        return None
+    form = SignoffForm(formdata=None).bind_to(page.round.id)
+    _preselect(page, form)
+    unsent_answers.restore_answer(page, form)
+    _prefill_title(page, form)
+    _prepare_form(page, form)
+    _refresh_digests(page, form)
+    form.seen_answer.data, form.key.data = "none", new_id()
+    is_plain = form.decision.data == Decision.approve and not (form.works_titles.data or "").strip()
+    return form if is_plain and unsent_answers.was_shown(page, form) else None
 
 
 def _preselect(page: SigningPage, form: SignoffForm) -> None:

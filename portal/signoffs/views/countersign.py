@@ -60,6 +60,13 @@ def letter_entries(view: RoundView) -> list[entries.LetterEntry]:
     return db.fetch(entries.list_entries, view, act.at) if act.is_staff else []
 
 
+@bp.app_template_global("list_returned_lists")
+def _list_returned_lists(view: RoundView) -> list[entries.ReturnedList]:
+    """Return, for staff, the signed lists that were returned to their companies."""
+    act = current_actor()
+    return db.fetch(entries.list_returned, view, act.at) if act.is_staff else []
+
+
 @bp.app_template_global()
 def deferrals_of(view: RoundView) -> dict[str, str | None]:
     """Return `deferral.get_deferrals`. A member's page must show only its own."""

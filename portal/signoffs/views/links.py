@@ -34,7 +34,6 @@ from portal.signoffs.forms.links import (
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.case import find_signed_supplement
 from portal.signoffs.requests.service import LinkView
-from portal.signoffs.schedule.signing_list import parse_titles
 from portal.signoffs.views import drafts, link_auth
 from portal.signoffs.views.answers import (
     comment,
@@ -44,6 +43,7 @@ from portal.signoffs.views.answers import (
     wants_to_edit,
 )
 from portal.signoffs.views.base import bp
+from portal.signoffs.views.signing_list import read_typed_works
 from portal.signoffs.views.works import respond_to_upload
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
@@ -55,7 +55,8 @@ from portal.web.responses import flash_problem
 from portal.works.formats.spreadsheet import MAX_BYTES
 from portal.works.forms import WorksFileForm
 
-_MAX_BODY_BYTES = 100_000
+_MAX_BODY_BYTES = 5_000_000
+"""Far above the limit on typed works, so that a longer paste comes back with its error."""
 
 
 def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[[str], ResponseReturnValue]:
@@ -197,7 +198,7 @@ def _render_if_rejected(link_view: LinkView, token: str, form: LinkForm) -> Resp
     """Redisplay the letter if the answer would be rejected, as when the letter has changed."""
     try:
         if form.task.data == LinkTask.sign:
-            parse_titles(form.works_titles.data or "" if form.approves else "")
+            read_typed_works(form)
             db.read(
                 check_link_answer,
                 current_actor(),

@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from dataclasses import dataclass
+from typing import Any, Final
+
+from flask import request
 
 from portal import db
 from portal.core.actor import Actor
+from portal.core.digest import digest_of
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError
 from portal.signoffs.answers.participation import get_default_listing
@@ -14,39 +20,99 @@ from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm
 from portal.signoffs.schedule import signing_list
+from portal.signoffs.schedule.typed_titles import is_doubtful
 from portal.signoffs.views.base import bp
 from portal.web.context import current_actor
+from portal.web.forms import Form
 from portal.works import service as works
 from portal.works.fields.work import LISTING_LABELS
 from portal.works.lists.service import read_list
 from portal.works.views.base import member_scope
 
+_MAX_TYPED_LINES: Final = 2_000
+_MAX_TYPED_CHARACTERS: Final = 100_000
 
-def submit_works(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -> None:
+
+@dataclass(frozen=True)
+class _TypedWorks:
+    """The typed titles, and the signer's answer about the lines that do not look like titles.
+
+    ``digest`` identifies the ``doubted`` lines. ``is_seen`` means that the submitted page showed them.
+    """
+
+    titles: list[str]
+    doubted: list[str]
+    digest: str
+    is_seen: bool
+    kept: frozenset[str]
+
+
+def read_typed_works(form: SignoffForm) -> _TypedWorks:
+    """Read the titles typed with an approval. Raises `ValidationError` if they cannot be listed."""
+    text = form.works_titles.data or "" if form.approves else ""
+    lines = [line for line in text.splitlines() if line.strip()]
+    if len(lines) > _MAX_TYPED_LINES or sum(map(len, lines)) > _MAX_TYPED_CHARACTERS:
+        message = msg(
+            "This list is too long to paste. Copy it into a spreadsheet, clear this field "
+            "and upload the file."
+        )
+        raise ValidationError([FieldError("works_titles", message)])
+    titles = [row.title for row in signing_list.parse_titles(text)]
+    doubted = list(filter(is_doubtful, titles))
+    digest = digest_of(doubted)
+    is_seen = request.form.get("shown_lines") == digest
+    ticked = set(request.form.getlist("keep_line") if is_seen else ())
+    kept = frozenset(line for number, line in enumerate(doubted, 1) if str(number) in ticked)
+    return _TypedWorks([title for title in titles if title not in doubted], doubted, digest, is_seen, kept)
+
+
+@bp.app_template_global("review_typed_works")
+def _review_typed_works(form: Form) -> _TypedWorks | None:
+    """Return the typed works that sending the form would submit, if it is an answer and they are valid."""
+    try:
+        return read_typed_works(form) if isinstance(form, SignoffForm) and form.shown_list.data else None
+    except ValidationError:
+        return None
+
+
+def submit_works(act: Actor, round_id: str, form: SignoffForm, *, signs: bool, uploaded: str = "") -> None:
     """Submit the works in an approval's form, and bind the form to that submission.
 
+    *uploaded* is the digest of a list that this request has already submitted from its preview.
     Raises `ConfirmationRequiredError` if the signer must first see something that the form could not show,
     or used a passkey, which is bound to the page without the list.
     """
-    earlier_id = "" if form.works_choice.data == NO_LIST else form.works_choice.data or ""
-    if not form.approves or not (form.shown_list.data or earlier_id):
-        return
-    if db.fetch(is_answer_recorded, round_id, act.member_id or "", form.key.data or ""):
-        return
-    entry = signing_list.ListEntry(form.works_titles.data or "", form.shown_list.data or "", earlier_id)
-    try:
-        digest = db.run(signing_list.submit_entry, act, round_id=round_id, entry=entry)
-    except signing_list.UnseenListError as error:
-        if signs and form.earlier.data == UNSEEN:
-            raise ConfirmationRequiredError from error
-        raise
-    if digest:
+    if digest := uploaded or _submit_entry(act, round_id, form, signs=signs):
         form.submission.data, form.works_titles.data = digest, ""
         if signs and (
             form.passkey.data or _has_unseen_effect(db.read(load_signing_page, act, source=round_id), form)
         ):
             form.passkey.data = ""
             raise ConfirmationRequiredError
+
+
+def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -> str | None:
+    earlier_id = "" if form.works_choice.data == NO_LIST else form.works_choice.data or ""
+    if not form.approves or not (form.shown_list.data or earlier_id):
+        return None
+    if db.fetch(is_answer_recorded, round_id, act.member_id or "", form.key.data or ""):
+        return None
+    typed = read_typed_works(form)
+    if typed.doubted and not typed.is_seen:
+        form.passkey.data = ""
+        if signs:
+            raise ConfirmationRequiredError
+        message = msg("Check the lines that are left out of your list, then send the answer again.")
+        raise ValidationError([FieldError("works_titles", message)])
+    entry = signing_list.ListEntry(
+        form.works_titles.data or "", form.shown_list.data or "", earlier_id, set(typed.doubted) - typed.kept
+    )
+    try:
+        return db.run(signing_list.submit_entry, act, round_id=round_id, entry=entry)
+    except signing_list.UnseenListError as error:
+        if signs and form.earlier.data == UNSEEN:
+            raise ConfirmationRequiredError from error
+        raise
 
 
 def _has_unseen_effect(page: SigningPage, form: SignoffForm) -> bool:

@@ -8,6 +8,7 @@ from flask import current_app
 from flask import session as cookie
 from flask.sessions import SecureCookieSessionInterface
 
+from portal.core.digest import digest_of
 from portal.signoffs.answers.confirmation import UNSEEN, digest_earlier
 from portal.signoffs.answers.signing_page import SigningPage
 from portal.signoffs.forms.answers import LIKE_NAMING, SignoffForm
@@ -38,7 +39,12 @@ def save_answer(page: SigningPage, form: SignoffForm) -> bool:
     if not form.naming.data:  # Untouched defaults must not replace the company's earlier choices.
         values = {name: value for name, value in values.items() if value != _DEFAULTS.get(name)}
     values |= form.entered_person or {}  # Empty values too, so that a cleared name stays cleared.
-    answer = {"for": _identify(page), "earlier": form.earlier.data, "values": values}
+    answer = {
+        "for": _identify(page),
+        "earlier": form.earlier.data,
+        "values": values,
+        "shown": _digest_shown(form),
+    }
     change = {UNSENT_ANSWERS_KEY: _load() | {page.line.member_id: answer}}
     if not fits_in_cookie(change):
         return False
@@ -65,6 +71,17 @@ def restore_answer(page: SigningPage, form: SignoffForm) -> bool:
             digest_earlier(None) if saved["earlier"] in (UNSEEN, None, "") else saved["earlier"]
         )
     return is_changed
+
+
+def was_shown(page: SigningPage, form: SignoffForm) -> bool:
+    """Return True if an answer was kept from a page that showed the letter to which *form* is bound."""
+    saved = _load().get(page.line.member_id, {})
+    return saved.get("for") == _identify(page) and saved.get("shown") == _digest_shown(form)
+
+
+def _digest_shown(form: SignoffForm) -> str:
+    fields = (form.revision, form.consents, form.frame, form.entry, form.company_name)
+    return digest_of([field.data or "" for field in fields])[-24:]
 
 
 def discard_answer(member_id: str | None) -> None:

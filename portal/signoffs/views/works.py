@@ -13,9 +13,12 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import tally
 from portal.signoffs.answers import participation
+from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.dto import SignoffView
+from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.schedule.changes import LetterChanges, get_letter_changes
+from portal.signoffs.views.answers import keep_answer, process_answer, render_signing_page, restore_approval
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -45,6 +48,17 @@ def open_stage(campaign_id: str) -> dict[str, str] | None:
         return {"round_id": round_id} if (round_id := open_round_id(campaign_id)) else None
     stage = db.read(participation.get_own_stage, act, letter_id=act.grant.letter_id)
     return {"letter_id": stage.letter_id} if stage.is_open(act.at) else None
+
+
+@bp.app_template_global("load_upload_answer")
+def _load_upload_answer(campaign_id: str) -> tuple[SigningPage, SignoffForm] | None:
+    """Return the answer that the signer can send from an upload's preview, if any."""
+    act = current_actor()
+    if not act.may(Permission.signoff_place):
+        return None
+    round_id = act.grant.round_id if act.grant else open_round_id(campaign_id)
+    page = db.read(load_signing_page, act, source=round_id) if round_id else None
+    return (page, form) if page and (form := restore_approval(page)) else None
 
 
 @bp.app_template_global("is_signature_missing")
@@ -134,11 +148,14 @@ def _explain_closed(stage: Stage) -> ResponseReturnValue:
 @route(bp, "/drafts/<letter_id>/works/confirm", Permission.works_submit, methods=("POST",))
 @route(bp, "/rounds/<round_id>/works/confirm", Permission.works_submit, methods=("POST",))
 def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
-    """Replace the works list with the previewed upload, submit it and return to the letter."""
-    act = current_actor()
+    """Replace the works list with the previewed upload, submit it, and sign or return to the letter."""
+    act, answer = current_actor(), SignoffForm().bind_to(round_id)
+    signed_id = round_id if request.form.get("do") == "sign" and answer.approves else None
     stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
     if not stage.is_open(act.at):
         return _explain_closed(stage)
+    if stage.round and (response := keep_answer(stage.round.id, answer)):
+        return response
     if has_changed_settings(request.form, WORKS_SCHEMA):
         return apply_changed_settings(stage.campaign_id)
     shown = ConfirmUploadForm().shown.data or ""
@@ -148,6 +165,11 @@ def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> 
     if not result.submitted:
         message = msg("Fix or remove the rows with errors, then submit the list.")
         return flash_and_redirect(message, "works.to_mend", campaign_id=result.campaign_id)
+    if signed_id and answer.validate():
+        return process_answer(act, signed_id, answer, uploaded=result.digest)
+    if signed_id:
+        answer.submission.data = result.digest
+        return render_signing_page(db.read(load_signing_page, act, source=signed_id), answer)
     if stage.round is None:
         return flash_and_redirect(msg("Works list submitted."), "signoffs.letter", letter_id=stage.letter_id)
     return flash_and_redirect(msg("Works list submitted."), "signoffs.sign", round_id=stage.round.id)

@@ -90,6 +90,16 @@ def get_latest_submissions_for(
     return _latest_by_member(_member_submissions_query(session, campaign_id, tuple(member_ids)))
 
 
+@db.cached_query
+def list_returned_submission_ids(session: Session, submission_ids: tuple[str, ...]) -> frozenset[str]:
+    """Return those of the submissions whose list staff have returned, and that has not been submitted since.
+
+    A list that its member reopened has no reason, not even an empty one.
+    """
+    query = _select_with_state().where(Submission.id.in_(submission_ids), WorksList.reason.is_not(None))
+    return frozenset(session.scalars(query.with_only_columns(Submission.id)) if submission_ids else ())
+
+
 def _latest_by_member(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:
     # An entry that was merged into another still has submissions, but no list.
     return {row.member_id: to_submission_view(row, row.state) for row in rows if row.state is not None}

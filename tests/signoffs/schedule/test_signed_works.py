@@ -271,3 +271,39 @@ def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_iss
         db.run(signoffs.freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest="")
     shown = hidden_fields(response.text)["changes"]
     db.run(signoffs.freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest=shown)
+
+
+def carry_with_returned_list(scenario):
+    submit(scenario, 0, OLD)
+    submit(scenario, 1, NEW)
+    scenario.open()
+    scenario.carry()
+    submission = scenario.submissions[scenario.member_ids[0]]
+    scope = {"campaign_id": scenario.campaign_id, "member_id": submission.member_id}
+    db.run(works.return_submission, scenario.staff, **scope, submission_id=submission.id, reason="Check it.")
+    return submission.id
+
+
+def test_returned_list_is_left_out_until_it_is_submitted_again(scenario, schedule):
+    carry_with_returned_list(scenario)
+    assert list(schedule()) == [NEW.title]
+    edit(scenario, 0, OLD, SECRET)
+    assert list(schedule()) == [NEW.title]
+    submit(scenario, 0, OLD)
+    assert set(schedule()) == {OLD.title, NEW.title}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("includes", [False, True])
+def test_returned_list_is_included_only_by_the_officers_choice(site, scenario, schedule, includes):
+    submission_id = carry_with_returned_list(scenario)
+    client, path = site.client(scenario.officers[0]), f"/rounds/{scenario.round.id}"
+    page = client.get(path).text
+    assert "It is left out unless you include it." in page
+    assert f'name="include_list" value="{submission_id}">' in page
+    form = hidden_fields(page)
+    assert client.post(f"{path}/countersign", data=form | {"include_list": "other"}).status_code == 422
+    form |= {"include_list": submission_id} if includes else {}
+    assert client.post(f"{path}/countersign", data=form).status_code == 303
+    assert (OLD.title in schedule()) == includes
+    assert ("An officer chose to include it." in client.get(path).text) == includes

@@ -32,7 +32,7 @@ def press_primary(page, **typed):
 def test_input_survives_upload_and_is_discarded_once_sent(site, round_id, link):
     page = link.press("Upload your works list", **TYPED).press("Send a new code").enter_code("Continue")
     page = press_primary(page, file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
-    page = press_primary(page)
+    page = page.press("Submit this list")
     assert read_input(page) == TYPED
     page.press("Approve and sign", naming="addressee")
     assert get_answer(site, round_id).works == 1

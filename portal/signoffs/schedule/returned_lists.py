@@ -1,0 +1,35 @@
+"""Leave a list that staff returned out of the letter, unless every officer who countersigns includes it.
+
+An officer's choice is part of the countersignature's evidence. Nothing here checks access.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.signoffs.models import Countersignature
+from portal.works import service as works
+from portal.works.claims.restrictions import REMOVED
+from portal.works.submissions.latest import list_returned_submission_ids
+
+
+@db.cached_query
+def list_inclusions(session: Session, round_id: str) -> tuple[frozenset[str], ...]:
+    """Return, for each countersignature, the ids of the returned submissions that its officer included."""
+    documents = session.scalars(sa.select(Countersignature.act).where(Countersignature.round_id == round_id))
+    return tuple(frozenset(document.get("included_lists", ())) for document in documents)
+
+
+def find_omissions(session: Session, round_id: str, submission_ids: Collection[str]) -> works.Restrictions:
+    """Return restrictions that remove every work of the returned lists that the letter leaves out."""
+    returned = list_returned_submission_ids(session, tuple(sorted(submission_ids)))
+    if returned and (inclusions := list_inclusions(session, round_id)):
+        returned -= frozenset.intersection(*inclusions)
+    return {
+        key: dict.fromkeys(range(1, len(works.load_submission_rows(session, key)) + 1), frozenset({REMOVED}))
+        for key in returned
+    }

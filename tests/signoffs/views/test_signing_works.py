@@ -1,0 +1,103 @@
+"""A signer sees the works that will be listed, whether typed or uploaded."""
+
+import io
+
+import pytest
+
+from portal import db
+from portal.works import service as works
+from tests.signoffs.views.browsing import open_link
+from tests.signoffs.views.test_code_sessions import start_session
+from tests.support.scenarios import link_signer, voting_site
+from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
+
+pytestmark = pytest.mark.integration
+site, round_id = voting_site.site, link_signer.round_id  # the fixtures
+ANSWER = {"title": "Director", "naming": "public"}
+TEXT = "Films:\n1. Night Ferry\n3. Day Ferry\nNone"
+SIGN_UPLOAD = "Approve and sign with this list"
+
+
+@pytest.fixture
+def link(site, round_id):
+    site.scenario.submissions.clear()
+    request_signer(site, round_id)
+    return open_link(site)
+
+
+@pytest.fixture
+def signed_titles(site, round_id):
+    return lambda: [
+        row.title for row in db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
+    ]
+
+
+def read_lines(page, element_id):
+    return page.html.xpath("//*[@id=$id]//bdi/text()", id=element_id)
+
+
+def preview(link, **answer):
+    page = link.press("Upload your works list", **answer)
+    file = (io.BytesIO(b"Title,Owner\nSun,Alder\nMoon,Alder"), "works.csv")
+    return page.press("Continue", email_code=read_secrets("signoffs/code")[-1]["code"], file=file)
+
+
+def test_code_page_lists_the_works_and_signer_can_keep_a_doubted_line(link, signed_titles):
+    page = link.press("Approve and sign", works_titles=TEXT, **ANSWER)
+    assert read_lines(page, "typed-works") == ["Night Ferry", "Day Ferry"]
+    assert read_lines(page, "left-out-lines") == ["Films:", "None"]
+    assert page.press("Change answer").value("works_titles").strip() == TEXT
+    page = page.press("Confirm and sign", email_code="wrong", keep_line="2")
+    assert "has been recorded" in page.enter_code().text
+    assert signed_titles() == ["Night Ferry", "Day Ferry", "None"]
+
+
+def test_signed_in_signer_is_asked_about_each_new_doubted_line(site, round_id, link, signed_titles):
+    page = start_session(link).press("Approve and sign", works_titles=TEXT, **ANSWER)
+    assert read_lines(page, "left-out-lines") == ["Films:", "None"]
+    page = page.press("Sign with these details", works_titles="See attached\nSun", keep_line="1")
+    assert read_lines(page, "left-out-lines") == ["See attached"]
+    assert get_answer(site, round_id) is None
+    page.press("Sign with these details")
+    assert signed_titles() == ["Sun"]
+
+
+def test_signed_in_signer_gets_no_extra_page_for_plain_titles(link, signed_titles):
+    start_session(link).press("Approve and sign", works_titles="- Sun", **ANSWER)
+    assert signed_titles() == ["Sun"]
+
+
+def test_long_paste_is_signed_whole_or_returned_whole(link, signed_titles):
+    titles = [f"海辺の灯台と山の音色をめぐる長い物語 第{number}巻" for number in range(2_001)]
+    assert link.html.xpath("//textarea[@name='works_titles']/@maxlength") == []
+    page = link.press("Approve and sign", works_titles="\n".join(titles), **ANSWER)
+    assert "upload the file" in page.text
+    assert page.value("works_titles").strip().splitlines() == titles
+    page.press("Approve and sign", works_titles="\n".join(titles[:600])).enter_code()
+    assert signed_titles() == titles[:600]
+
+
+def test_file_that_needs_a_preview_is_signed_in_three_submissions(link, signed_titles):
+    page = preview(link, **ANSWER)
+    assert "The column “Owner” was skipped" in page.text
+    receipt = page.press(SIGN_UPLOAD)
+    assert "has been recorded" in receipt.text
+    assert page.press(SIGN_UPLOAD).path == receipt.path
+    assert signed_titles() == ["Sun", "Moon"]
+
+
+def test_incomplete_answer_from_a_preview_returns_to_the_signing_page(site, round_id, link, signed_titles):
+    page = preview(link, title="Director").press(SIGN_UPLOAD, naming=None)
+    assert page.status == 422
+    assert (page.value("title"), get_answer(site, round_id)) == ("Director", None)
+    page.press("Approve and sign", naming="public")
+    assert signed_titles() == ["Sun", "Moon"]
+
+
+@pytest.mark.parametrize(
+    "change", [{"revision": "sha256:old"}, {"decision": "abstain"}, {"works_titles": "Star"}]
+)
+def test_preview_offers_to_sign_only_a_plain_approval_of_the_letter_shown(link, change):
+    page = preview(link, **ANSWER | change)
+    assert "Submit this list" in page.text
+    assert SIGN_UPLOAD not in page.text
