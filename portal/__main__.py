@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from typing import Any
 
 import click
 from flask import Flask
@@ -18,7 +19,21 @@ def _load_app() -> Flask:
     return app
 
 
-@click.group(commands=dict(cli.group.commands), help=cli.group.help)
+class _Commands(click.Group):
+    """Explains that a command needs Unix. Those that do not, such as ``--help``, still run on Windows."""
+
+    def invoke(self, ctx: click.Context) -> Any:
+        try:
+            return super().invoke(ctx)
+        except ModuleNotFoundError as error:
+            if error.name not in {"fcntl", "resource"}:
+                raise
+            raise click.ClickException(
+                "Rensho does not run directly on Windows. Use WSL or the container: see docs/deployment.md."
+            ) from error
+
+
+@click.group(cls=_Commands, commands=dict(cli.group.commands), help=cli.group.help)
 @click.version_option(__version__, prog_name="rensho", message="%(prog)s %(version)s")
 @click.pass_context
 def main(context: click.Context) -> None:

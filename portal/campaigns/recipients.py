@@ -22,6 +22,14 @@ def get_recipient_lists(addressee: Mapping[str, Any]) -> dict[str, list[str]]:
     return {key: list(addressee[key]) for key in KEYS if addressee.get(key)}
 
 
+def list_address_lines(addressee: Mapping[str, Any]) -> list[str]:
+    """Return the distinct lines of the address block in all languages, with any further recipients."""
+    texts = (addressee.get(key) or {} for key in ("person", "office", "names"))
+    lines = [text[code] for text in texts for code in sorted(text)]
+    lines += [line for _, address in sorted((addressee.get("address") or {}).items()) for line in address]
+    return list(dict.fromkeys(filter(None, [*lines, *(addressee.get("recipients") or ())])))
+
+
 def normalize_addressee(addressee: Mapping[str, Any], previous: Mapping[str, Any]) -> dict[str, Any]:
     """Return the addressee as it is stored, without blank entries or empty lists.
 

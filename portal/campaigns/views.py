@@ -106,7 +106,11 @@ def edit(campaign_id: str) -> ResponseReturnValue:
     form.show_letter_options(campaign.letter_options)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):
-            db.run(service.update_campaign, current_actor(), campaign_id=campaign_id, **form.values())
+            values = form.values()
+            # The form shows the address in one language. Unless it is edited, the others are kept.
+            if values["addressee"]["address"] == {"en": _to_form_data(campaign)["address"].splitlines()}:
+                values["addressee"]["address"] = campaign.addressee.get("address") or {}
+            db.run(service.update_campaign, current_actor(), campaign_id=campaign_id, **values)
             return flash_and_redirect(msg("Letter settings saved."), "desk.status", campaign_id=campaign_id)
     page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=form.problems)
     return page, form.status_code

@@ -195,11 +195,13 @@ def publish_revision(
     kind: RevisionKind = RevisionKind.material,
     notify: bool = True,
     notify_signers: bool = True,
+    requires_note: bool = True,
 ) -> RevisionView:
     """Publish the working copy as the next revision. *versions* are those that the user reviewed.
 
     With *notify*, the members that take part are emailed a link to it. So are the signers who hold a personal
-    link, unless the caller clears *notify_signers* because it sends them a request of its own.
+    link, unless the caller clears *notify_signers* because it sends them a request of its own. With
+    *requires_note*, every revision but the first needs a *note*.
 
     Raises `StaleDataError` if the working copy has changed since, and `ValidationError` for an invalid text
     or note. Raises `Conflict` if the text equals the latest revision or is held by counsel.
@@ -210,7 +212,7 @@ def publish_revision(
     require_not_abandoned(view)
     texts = _load_reviewed_copy(session, view, versions)
     note = note.strip()
-    if (not note and view.revisions) or len(note) > MAX_NOTE:
+    if (requires_note and not note and view.revisions) or len(note) > MAX_NOTE:
         raise ValidationError(
             [
                 FieldError(

@@ -31,6 +31,21 @@ def check_mail_server(settings: Settings) -> LazyMessage | None:
     return None
 
 
+def check_links(settings: Settings, *, has_stored_server: bool = False) -> LazyMessage | None:
+    """Return a warning if real emails would link to this computer.
+
+    *has_stored_server* is for *settings* that do not include those saved in the browser.
+    """
+    if not settings.local or (settings.mail == "inbox" and not has_stored_server):
+        return None
+    return msg(
+        "Links in emails and letters lead to %(url)s, which works only on this computer. Before you invite "
+        "members or issue a letter, move the portal to a public address and set RENSHO_BASE_URL, as "
+        "docs/deployment.md describes.",
+        url=settings.base_url,
+    )
+
+
 def send_test_email(settings: Settings, to: str, language: str) -> None:
     """Send a test email immediately. Raises `Conflict` with the cause if it is not accepted."""
     mail = create_mailer(settings)

@@ -13,7 +13,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.i18n.dates import get_babel_locale
-from portal.core.i18n.messages import LANGUAGES, msg, msg_plural, multilingual_message
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, msg_plural, multilingual_message
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
@@ -95,8 +95,14 @@ class Review:
 
     @property
     def has_changed_exhibits(self) -> bool:
-        """Whether the exhibits differ from those in ``open_round``, which is a reason to send again."""
-        return self.open_round is not None and self.open_round.frame["exhibits"] != self.frame["exhibits"]
+        """Whether the exhibits differ from those in ``open_round``."""
+        return frame.CHANGE_MESSAGES["exhibits"] in self.changed_details
+
+    @property
+    def changed_details(self) -> list[LazyMessage]:
+        """How the recipients and exhibits differ from those in ``open_round``: reasons to send again."""
+        keys = frame.list_changed_parts(self.open_round.frame, self.frame) if self.open_round else ()
+        return [frame.CHANGE_MESSAGES[key] for key in keys]
 
     @property
     def members_without_signer(self) -> tuple[RollLine, ...]:
@@ -167,6 +173,15 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
     )
 
 
+def needs_note(session: Session, letter_id: str) -> bool:
+    """Return True if a new revision must say what changed, because someone has answered an earlier one."""
+    return any(
+        tally.get_latest_answers(session, view.id, supporters=supporters)
+        for view in list_letter_rounds(session, letter_id)
+        for supporters in (False, True)
+    )
+
+
 def _list_asked(session: Session, view: RoundView) -> frozenset[str]:
     roll = [line.member_id for line in get_roll(session, view.id)]
     signers = list_letter_signers(session, view.letter_id, roll)
@@ -208,7 +223,7 @@ def check_review(
         facts,
         revision=review.revision_number,
         text=check_letter_readiness(session, act, letter=letter, document=review.document, due=due),
-        open_round=review.sent_round is not None and not review.has_changed_exhibits,
+        open_round=review.sent_round is not None and not review.changed_details,
         roll=tuple(
             # A signer is asked for the works list when signing, so its absence needs no warning.
             replace(member, has_signatory=True, submission="submitted")

@@ -35,7 +35,7 @@ from portal.sending.drafts import (
     to_campaign_title,
 )
 from portal.sending.matching import Match, build_member_row, inspect_signers, match_signers
-from portal.sending.review import Review, build_review, check_review, render_preview
+from portal.sending.review import Review, build_review, check_review, needs_note, render_preview
 from portal.sending.signers import Signer
 from portal.signoffs import emails
 from portal.signoffs import service as signoffs
@@ -104,8 +104,8 @@ def send_for_signature(
     to notify. A vote on an earlier revision is cancelled. Repeating the call returns the same round.
     A supplement asks only the signers' companies. If it has an open round, they join that on its terms.
 
-    *rule* names members by `Match.key`. *note* says what changed, and is required from the second revision
-    on. *strict* raises the campaign to Strict assurance, where *about* is what the step-up proof is bound to.
+    *rule* names members by `Match.key`. *note* says what changed, and is required once anyone has answered.
+    *strict* raises the campaign to Strict assurance, where *about* is what the step-up proof is bound to.
     *seen* is the `Review.digest` that was displayed. *letter_options*, if given, and *order_rule* are saved
     in the campaign first. So are *issuers*, the keys of the joint issuers, which must sign besides *rule*;
     None keeps those that are marked already. See `open_round` for *accept_typed_signatories* and
@@ -115,11 +115,12 @@ def send_for_signature(
     fails or the letter was already sent on other terms.
     """
     review = _lock_and_review(session, act, letter_id, signers)
-    # Only a sender who reviewed the changed exhibits restarts signing, never a repeated request.
-    if review.sent_round is not None and review.has_changed_exhibits and seen is not None:
+    details = [change.render(review.document.prevails) for change in review.changed_details]
+    # Only a sender who reviewed the changed details restarts signing, never a repeated request.
+    if review.sent_round is not None and details and seen is not None:
         _require_current(review, seen)
-        note = msg("The exhibits have changed since signing opened.").render(review.document.prevails)
-        signoffs.cancel_round(session, act, round_id=review.sent_round.id, reason=note, notify=False)
+        note, reason = "", " ".join(details)
+        signoffs.cancel_round(session, act, round_id=review.sent_round.id, reason=reason, notify=False)
     elif review.sent_round is not None:
         if not _is_repeat(session, act, review.sent_round, review.matches, deadline):
             raise Conflict(ALREADY_SENT_MESSAGE)
@@ -151,7 +152,7 @@ def send_for_signature(
         pause_at_deadline=pause_at_deadline,
     )
     ask(session, act, view, review.matches, member_ids)
-    _notify_others(session, act, review, view, note)
+    _notify_others(session, act, review, view, "\n".join(filter(None, [note, *details])))
     delete_signers(session, letter_id)
     return view
 
@@ -481,7 +482,14 @@ def _publish(session: Session, act: Actor, review: Review, note: str, *, notify:
     copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
     versions = {language: text.version for language, text in copy.items()}
     working_copy.publish_revision(
-        session, act, letter_id=letter_id, versions=versions, note=note, notify=notify, notify_signers=False
+        session,
+        act,
+        letter_id=letter_id,
+        versions=versions,
+        note=note,
+        notify=notify,
+        notify_signers=False,
+        requires_note=needs_note(session, letter_id),
     )
     _close_due_rounds(session, act, letter_id, notify=notify)
 

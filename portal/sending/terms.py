@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
@@ -104,6 +105,22 @@ def find_case_terms(session: Session, act: Actor, *, campaign_id: str) -> Terms 
     for letter in list_letters(session, act, campaign_id=campaign_id):
         if not letter.supplements and (terms := find_terms(session, act, letter_id=letter.id)):
             return _reuse(terms, act, map_merged_ids(session))
+    return None
+
+
+def find_last_rule(session: Session, act: Actor) -> Mapping[str, Any] | None:
+    """Return the rule of the newest letter sent from Review, unless it names companies or was not chosen.
+
+    Staff choose no rule for a supplement, or for a letter that has only a sign-on link.
+    """
+    require_permission(act, Permission.round_open)
+    for letter_id in session.scalars(
+        sa.select(LetterTerms.letter_id).order_by(LetterTerms.letter_id.desc())
+    ).all():
+        for view in signoffs.list_letter_rounds(session, letter_id)[:1]:
+            is_general = "supplements" not in view.frame and not list_named_members(view.chosen_rule)
+            if is_general and signoffs.get_roll(session, view.id):
+                return view.chosen_rule
     return None
 
 

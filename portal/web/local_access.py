@@ -18,6 +18,7 @@ from portal.web.installation import current_settings
 # X-Original-Forwarded-For, True-Client-IP and CF-Connecting-IP.
 _FORWARDING_NAME_PARTS: Final = ("forwarded", "real-ip", "client-ip", "connecting-ip", "x-original-")
 _FORWARDING_NAMES: Final = frozenset({"via", "cdn-loop"})
+_STORED_MAIL_KEY: Final = "rensho.uses_stored_mail"
 
 
 def is_demo_available() -> bool:
@@ -30,7 +31,15 @@ def is_inbox_available() -> bool:
     settings = current_settings()
     if not (settings.demo or settings.shows_inbox) or not _is_direct_local_request():
         return False
-    return not settings.accepts_stored_mail or not get_hooks().has_stored_mail_server()
+    return not uses_stored_mail_server()
+
+
+def uses_stored_mail_server() -> bool:
+    """Return True if emails go to a server that was saved in the browser. Queries once per request."""
+    if _STORED_MAIL_KEY not in request.environ:
+        is_used = current_settings().accepts_stored_mail and get_hooks().has_stored_mail_server()
+        request.environ[_STORED_MAIL_KEY] = is_used
+    return bool(request.environ[_STORED_MAIL_KEY])
 
 
 def _is_direct_local_request() -> bool:

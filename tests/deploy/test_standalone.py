@@ -74,3 +74,23 @@ def test_standalone_script_serves_setup_over_tls_and_stops_when_the_proxy_dies(c
     os.kill(proxy, signal.SIGKILL)
     assert container.wait(40) == 1
     assert not is_running(portal)
+
+
+@pytest.mark.parametrize("separator", [" ", ",", ", "])
+def test_first_host_name_is_the_base_url_and_the_proxy_gets_all(tmp_path, separator):
+    scripts = {
+        "rensho": 'echo "$RENSHO_BASE_URL" > url; exec sleep 30',
+        "caddy": 'until [ -s url ]; do sleep 0.05; done; echo "$RENSHO_HOST" > hosts',
+    }
+    for name, script in scripts.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+    names = ["new.guild.example", "old.guild.example"]
+    env = {
+        "RENSHO_HOST": separator.join(names),
+        "RENSHO_DATA": ".",
+        "PATH": f"{tmp_path}:{os.environ['PATH']}",
+    }
+    subprocess.run([ROOT / "deploy" / "standalone.sh"], cwd=tmp_path, env=env, check=False, timeout=20)
+    assert (tmp_path / "url").read_text() == "https://new.guild.example\n"
+    assert (tmp_path / "hosts").read_text().split() == names

@@ -6,11 +6,13 @@ import re
 from dataclasses import replace
 from datetime import timedelta
 
+import lxml.html
 import pytest
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
-from portal.core.errors import StepUpRequiredError
+from portal.core.errors import StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
 from portal.drafting import working_copy
 from portal.evidence import service as evidence
@@ -22,6 +24,7 @@ from portal.signoffs.rounds import progress
 from tests.conftest import make_actor
 from tests.sending.link_visitor import JANE, read_mail
 from tests.sending.review_page import site  # noqa: F401 - a fixture
+from tests.sending.test_without_mail_server import enter_server
 
 pytestmark = pytest.mark.both_databases
 
@@ -215,3 +218,71 @@ def test_exhibit_added_during_signing_is_sent_without_rewording_the_letter(vote)
     assert [exhibit["title"] for exhibit in second.frame["exhibits"]] == [clip["title"]]
     assert "0 of 2 signed" in vote.get(f"/rounds/{second.id}")
     assert "Not in the letter" not in vote.get(exhibits)
+
+
+def save_settings(vote, **changes):
+    path = f"/campaigns/{vote.round.campaign_id}/edit"
+    (form,) = lxml.html.fromstring(vote.site.get(vote.staff, path)).xpath("//form[.//*[@name='address']]")
+    saved = vote.site.client(vote.staff).post(
+        path, data=dict(form.form_values()) | changes, follow_redirects=True
+    )
+    assert "Letter settings saved" in saved.text
+    return saved.text
+
+
+@pytest.mark.integration
+def test_changed_address_is_sent_by_asking_everyone_again(vote):
+    vote.sign(0)
+    first, changed = vote.round, "details have changed since signing opened"
+    assert changed not in save_settings(vote)
+    status = save_settings(vote, address="22 Quay Street")
+    assert changed in status
+    assert f'href="{vote.draft}/review">Ask everyone to sign again' in status
+    assert vote.office.send(deadline=first.deadline, rule="unanimity").id == first.id
+    review = vote.edit("feees", "feees").text
+    assert changed in review
+    assert "all signers will need to sign again" in review
+    earlier, deadline = read_mail(JANE), f"{first.deadline:%Y-%m-%dT%H:%M}"
+    vote.site.post(vote.staff, f"{vote.draft}/review", send="1", deadline=deadline, officers_needed="1")
+    [email] = [email for email in read_mail(JANE) if email not in earlier]
+    assert email.startswith("The letter has changed: please review and sign")
+    assert changed in email
+    assert "exhibits" not in email
+    page = vote.site.app.test_client().get(re.search(r"/sign/[\w-]+", email)[0], follow_redirects=True).text
+    assert re.search(rf"{changed}.*Addressed to.*22 Quay Street", page, re.DOTALL)
+    second = vote.read(signoffs.list_letter_rounds, first.letter_id)[0]
+    assert second.frame["addressee"]["address"] == {"en": ["22 Quay Street"]}
+    status = vote.get(f"/rounds/{second.id}")
+    assert "0 of 2 signed" in status
+    assert changed not in status
+
+
+def test_saving_settings_keeps_an_unedited_address_in_both_languages(vote):
+    campaign = vote.read(campaigns.load_campaign, vote.round.campaign_id)
+    address = {"en": ["1 Quay Street"], "ja": ["港区1番地"]}
+    fields = {"title": campaign.title, "summary": {}, "order_rule": campaign.order_rule}
+    addressee = {**campaign.addressee, "address": address}
+    db.run(campaigns.update_campaign, vote.staff, campaign_id=campaign.id, addressee=addressee, **fields)
+    save_settings(vote)
+    assert vote.read(campaigns.load_campaign, campaign.id).addressee["address"] == address
+
+
+def test_reason_for_a_revision_is_required_once_someone_has_signed(vote):
+    assert "nobody has signed yet" in vote.edit("14", "21").text
+    vote.sign(0)
+    assert "nobody has signed yet" not in vote.get(f"{vote.draft}/review")
+    with pytest.raises(ValidationError) as caught:
+        vote.office.send()
+    assert caught.value.problems[0].where == "note"
+
+
+@pytest.mark.integration
+def test_approved_letter_warns_of_local_links_and_unsent_recipients(app, vote):
+    vote.sign(0)
+    vote.sign(1)
+    db.run(signoffs.close_round, vote.staff, round_id=vote.id)
+    enter_server(app, 25)
+    status = save_settings(vote, address="22 Quay Street")
+    assert "To use the new details, an officer must send the letter back" in status
+    assert "Ask everyone to sign again" not in status
+    assert "Members cannot open your links" in status

@@ -106,9 +106,7 @@ def test_sending_new_revision_replaces_vote_and_reuses_signers(office_on_each_da
     assert office.column("SELECT email FROM planned_signer") == []
     office.edit("keep", "lower")
     signers = db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
-    with pytest.raises(ValidationError):
-        office.send(signers)
-    second = office.send(signers, note="We now ask for lower fees.")
+    second = office.send(signers)
     assert (second.revision_number, second.roll_digest) == (2, first.roll_digest)
     assert office.column("SELECT state FROM round ORDER BY number") == ["cancelled", "open"]
     assert list_mail(office).count("signoffs/request") == 4

@@ -66,9 +66,15 @@ def check_exhibits(reading: CheckContext) -> Iterator[CheckResult]:
 
 
 def check_placeholders(reading: CheckContext) -> Iterator[CheckResult]:
-    """Check that no placeholder is left unfilled."""
-    pattern = get_pattern("slots", "any")
-    assert pattern is not None
+    """Check that no placeholder is left unfilled, in the text or in the recipient's address."""
+    slots, brackets = get_pattern("slots", "any"), get_pattern("brackets", "any")
+    assert slots is not None
+    assert brackets is not None
+    pattern = re.compile(f"{slots.pattern}|{brackets.pattern}")
+    for line in reading.given.address_lines:
+        if match := pattern.search(normalize_for_matching(line)):
+            where = msg("“%(text)s”", text=line)
+            yield CheckResult("slots", Severity.mind, _describe_placeholder(match), "addressee", where)
     yield from _warn_about_matches(reading, "slots", pattern, _describe_placeholder)
 
 

@@ -80,6 +80,7 @@ class ReadinessInput:
       refused (with the reason).
     - ``has_schedule``, ``cites_list``, ``annexed_translations``: the annexes besides the exhibits.
     - ``has_recipient``: False for a statement.
+    - ``address_lines``: the recipients' names and address, and the copies.
     """
 
     document: Document
@@ -99,6 +100,7 @@ class ReadinessInput:
     annexed_translations: int = 0
     has_recipient: bool = True
     cites_list: bool = False
+    address_lines: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)

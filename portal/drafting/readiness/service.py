@@ -7,6 +7,7 @@ from datetime import date
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting import service, working_copy
@@ -57,6 +58,7 @@ def check_letter_readiness(
             cites_list=campaign.collects_works and campaign.letter_options.cites_list,
             annexed_translations=len(document.languages) - 1 if letter.brief.get("translation") else 0,
             has_recipient=not campaign.is_statement,
+            address_lines=(*list_address_lines(campaign.addressee), *(campaign.addressee.get("cc") or ())),
         )
     )
 

@@ -128,6 +128,7 @@ def _set_body(message: EmailMessage, rendered: RenderedEmail, logo: bytes | None
     html.set_content(markup, subtype="html", cte="quoted-printable" if text.isascii() else "base64")
     if logo is not None:
         html.add_related(logo, "image", "png", cid=f"<{LOGO_CONTENT_ID}>", disposition="inline")
+        html.set_param("type", "text/html")  # RFC 2387 requires the type of the root part.
     message.make_alternative()
     message.attach(html)
 

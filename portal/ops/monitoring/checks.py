@@ -168,6 +168,8 @@ def _check_mail_queue(installation: Installation, act: Actor) -> Iterator[Findin
             Level.error,
             msg("No email server is set up, so no emails are sent. Add one in Settings, or set RENSHO_MAIL."),
         )
+    if warning := diagnostics.check_links(settings):
+        yield Finding(Level.warning, warning)
     status = db.read(get_queue_status, act)
     if status.paused_since is not None:
         yield Finding(Level.error, msg("Sending emails is paused. %(reason)s", reason=status.reason or ""))

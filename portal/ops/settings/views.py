@@ -17,7 +17,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal.signer import SealKeyError
 from portal.letters.verification.service import EXPIRY_WARNING
 from portal.notifications import imap
-from portal.notifications.diagnostics import send_test_email
+from portal.notifications.diagnostics import check_links, send_test_email
 from portal.ops import mailbox
 from portal.ops.settings import changes, seals
 from portal.ops.settings.changes import PERMISSION
@@ -28,7 +28,8 @@ from portal.ops.status.records import get_records
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.hooks import get_hooks
-from portal.web.installation import current_installation
+from portal.web.installation import current_installation, current_settings
+from portal.web.local_access import uses_stored_mail_server
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("settings", __name__)
@@ -63,6 +64,12 @@ def test_email() -> ResponseReturnValue:
 
     form = _load_form(MailForm, Section.mail, is_submitted=False)
     return _run_test(form, send, _render_email, "settings.email")
+
+
+@bp.app_template_global("local_links_warning")
+def _get_links_warning() -> LazyMessage | None:
+    settings = current_settings()
+    return check_links(settings, has_stored_server=settings.local and uses_stored_mail_server())
 
 
 @bp.app_template_global()

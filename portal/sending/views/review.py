@@ -14,6 +14,8 @@ from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.forms import ORDER_LABELS, SIGNATORY_STYLE_LABELS
+from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
@@ -29,8 +31,15 @@ from portal.members.people.colleagues import list_colleagues
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
-from portal.sending.review import list_annex_gaps
-from portal.sending.terms import Terms, circulate_on_terms, find_case_terms, find_terms, send_on_terms
+from portal.sending.review import list_annex_gaps, needs_note
+from portal.sending.terms import (
+    Terms,
+    circulate_on_terms,
+    find_case_terms,
+    find_last_rule,
+    find_terms,
+    send_on_terms,
+)
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.edits import find_edit
@@ -75,7 +84,7 @@ def review(letter_id: str) -> ResponseReturnValue:
         return _redirect_to_errors(act, letter_id)
     if (
         sent_round := letter_review.sent_round or db.fetch(signoffs.find_carried_round, letter_id)
-    ) is not None and not letter_review.has_changed_exhibits:
+    ) is not None and not letter_review.changed_details:
         awaits_countersigning = letter_review.letter.supplements and signers and not letter_review.sent_round
         return _explain_already_sent(
             sent_round, AWAITING_ADDITION_MESSAGE if awaits_countersigning else service.ALREADY_SENT_MESSAGE
@@ -134,6 +143,9 @@ def _build_form(
             terms := db.read(find_case_terms, act, campaign_id=letter_review.letter.campaign_id)
         ):
             form.carry_terms(terms, act.at)
+        elif letter_review.lines and (rule := db.read(find_last_rule, act)):
+            vote = signoffs.RoundTerms(act.at, signoffs.Visibility.counts)
+            form.carry_terms(Terms(rule, vote, "", is_for_signing=False), act.at)
     campaign = db.read(campaigns.get_campaign, act, letter_review.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
     form.issuers.choices = [
@@ -349,6 +361,12 @@ def _render_review(
         numbered_requests=_read_requests(act, letter_review),
         edit=db.read(find_edit, act, letter_id=letter_review.letter.id) if letter_review.open_round else None,
         sentence=rule_text,
+        needs_note=letter_review.is_changed and db.fetch(needs_note, letter_review.letter.id),
+        address=list_address_lines({"address": letter_review.frame["addressee"].get("address")}),
+        signatory_style=SIGNATORY_STYLE_LABELS[
+            letter_review.frame.get("presentation", {}).get("signatories", "names")
+        ],
+        signatory_order=ORDER_LABELS[letter_review.frame["order"]],
         notices=list_import_notices(letter_review.letter),
         doubts=list_remaining_doubts(
             letter_review.letter, letter_review.document, letter_review.frame["addressee"]

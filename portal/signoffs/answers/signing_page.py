@@ -10,6 +10,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, get_localized_text
 from portal.core.permissions import POLICY, Permission, Role
@@ -47,7 +48,12 @@ from portal.signoffs.requests.case import find_signed_supplement, get_case_stage
 from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds.frame import get_assurance, has_schedule
+from portal.signoffs.rounds.frame import (
+    CHANGE_MESSAGES,
+    get_assurance,
+    has_schedule,
+    list_parts_changed_earlier,
+)
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.schedule.listing_limits import count_listed_works
@@ -113,6 +119,17 @@ class SigningPage:
     has_left: bool = False
     needs_name: bool = False
     """Whether the request named nobody, so that the reader must give a name to sign."""
+    changed_parts: Sequence[str] = ()
+    """What has changed besides the text since the company was first asked: see `list_changed_parts`."""
+
+    @property
+    def change_notes(self) -> list[LazyMessage]:
+        return [CHANGE_MESSAGES[key] for key in self.changed_parts]
+
+    @property
+    def new_address(self) -> list[str]:
+        """The lines of the address block if the recipients have changed."""
+        return list_address_lines(self.round.frame["addressee"]) if "addressee" in self.changed_parts else []
 
     @property
     def signer_name(self) -> str:
@@ -208,6 +225,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         document=document,
         request=request,
         since=context.since,
+        changed_parts=list_parts_changed_earlier(session, view, line.member_id),
         entry=entry,
         mentions=get_mention_notice(
             session, view, line, submission.id if submission else None, with_offers=True
@@ -291,6 +309,7 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         document=drafting.load_revision(session, view.revision_id).document,
         request=link,
         since=get_changes_since_last_round(session, view, link.member_id),
+        changed_parts=list_parts_changed_earlier(session, view, link.member_id),
         entry=build_entry(session, view.frame, link.member_id, link.name, {}),
         mentions=get_mention_notice(session, view, line),
         digests=get_current_digests(view, None),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from difflib import SequenceMatcher
 from typing import Final
 
@@ -21,6 +21,7 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.frame import has_changed_addressee
 from portal.signoffs.rounds.queries import list_letter_rounds
 
 _MIN_TYPO_SIMILARITY: Final = 0.7
@@ -55,7 +56,7 @@ class LetterEdit:
 
 @dataclass(frozen=True)
 class UnappliedChanges:
-    """What staff have changed in a round's text without it reaching the signers.
+    """What staff have changed in a round's text or recipients without it reaching the signers.
 
     ``correction_id`` is the unconfirmed correction. ``has_edits`` means that the working copy has other
     changes, which `discard_edit` can undo if there is an ``edit_digest``.
@@ -65,6 +66,7 @@ class UnappliedChanges:
     correction_id: str | None = None
     has_edits: bool = False
     edit_digest: str | None = None
+    has_new_recipients: bool = False
 
 
 def find_open_round(session: Session, act: Actor, *, letter_id: str) -> RoundView | None:
@@ -95,6 +97,11 @@ def get_unapplied_changes(session: Session, act: Actor, *, view: RoundView) -> U
     require_permission(act, Permission.round_read)
     if not act.is_staff or not view.leads_to_letter or view.frozen_at:
         return UnappliedChanges()
+    is_readdressed = has_changed_addressee(session, view, drafting.load_letter(session, view.letter_id))
+    return replace(_get_text_changes(session, act, view), has_new_recipients=is_readdressed)
+
+
+def _get_text_changes(session: Session, act: Actor, view: RoundView) -> UnappliedChanges:
     pending = find_pending_correction(session, view.id)
     correction_id = pending.id if pending else None
     if not act.may(Permission.text_edit) or drafting.load_letter(session, view.letter_id).supplements:

@@ -46,6 +46,7 @@ from portal.signoffs.requests.models import (
 )
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS, get_details
 from portal.signoffs.requests.stage import Stage, awaits_answer, get_letter_id, get_request_stage
+from portal.signoffs.rounds.frame import list_changed_parts
 
 MAX_MESSAGE: Final = 2_000
 """Maximum length of a personal message, in characters."""
@@ -215,7 +216,7 @@ def compare_stages(session: Session, old: SignatureRequest, stage: Stage) -> Pur
     if is_revised:
         return Purpose.sign_again
     before, after = (session.get_one(Round, key).frame for key in (old.round_id, stage.round.id))
-    return Purpose.ask if before.get("exhibits") == after.get("exhibits") else Purpose.exhibits_changed
+    return Purpose.details_changed if list_changed_parts(before, after) else Purpose.ask
 
 
 def replace_request(

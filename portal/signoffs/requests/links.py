@@ -32,7 +32,7 @@ from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_only_for_works
 from portal.signoffs.requests.recipients import RequestedSigner, list_letter_signers
 from portal.signoffs.requests.stage import Stage, awaits_answer, get_request_stage
-from portal.signoffs.rounds.frame import list_issuer_ids
+from portal.signoffs.rounds.frame import list_issuer_ids, list_parts_changed_earlier
 
 VALID_AFTER_DEADLINE: Final = timedelta(days=30)
 """How long a link outlives the current deadline or, if that is later, the day on which it was sent."""
@@ -50,8 +50,10 @@ class Purpose(Enum):
     """Like ``revised``, for someone who was asked to sign the earlier text."""
     link = auto()
     """Only deliver a link: the company has answered, or the vote is over."""
-    exhibits_changed = auto()
-    """Like ``sign_again``, when the text is the same but its exhibits are not."""
+    details_changed = auto()
+    """Like ``sign_again``, when the text is the same but its recipients or exhibits are not."""
+    exhibits_changed = details_changed
+    """The former name of ``details_changed``."""
 
 
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:
@@ -323,6 +325,8 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
         association = members.get_association(session).names
         addressee = campaigns.load_campaign(session, stage.campaign_id).addressee
     is_revised = purpose in {Purpose.revised, Purpose.sign_again} and not stage.for_supporter
+    is_repeated = purpose in {Purpose.sign_again, Purpose.details_changed}
+    changed = list_parts_changed_earlier(session, stage.round) if is_repeated and stage.round else []
     return {
         "association": dict(association),
         "addressees": emails.list_recipients(addressee),
@@ -331,8 +335,9 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
         "for_comments": stage.round is None,
         "original": stage.round and stage.round.frame.get("supplements"),
         "reminder": purpose is Purpose.remind,
-        "revised": purpose in {Purpose.sign_again, Purpose.exhibits_changed},
-        "exhibits_changed": purpose is Purpose.exhibits_changed,
+        "revised": is_repeated,
+        "exhibits_changed": "exhibits" in changed,
+        "recipients_changed": "addressee" in changed,
         "link_only": purpose is Purpose.link,
         "note": drafting.load_revision(session, stage.revision_id).note if is_revised else "",
     }

@@ -36,14 +36,16 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.recipients import list_address_lines
 from portal.core import layouts
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import LazyMessage
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.statements import is_statement
 from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.service import LetterView
@@ -54,13 +56,18 @@ from portal.members import service as members
 from portal.members.registry.paper import get_paper
 from portal.signoffs import consents
 from portal.signoffs.dto import RollLine, RoundView
-from portal.signoffs.models import Round, Visibility
+from portal.signoffs.models import RollEntry, Round, Visibility
 from portal.signoffs.rounds import coalition
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from portal.signoffs.schedule.marks import describe_current_list
 from portal.works import service as works
 
 FORMAT: Final = "rensho/frame/1"
+CHANGE_MESSAGES: Final = {
+    "addressee": msg("The recipients’ details have changed since signing opened."),
+    "exhibits": msg("The exhibits have changed since signing opened."),
+}
+"""The parts of a frame whose change is a reason to ask everyone to sign the same text again."""
 
 
 def resolve_letter_coalition(
@@ -163,6 +170,38 @@ def _describe_addressee(addressee: Mapping[str, Any], brief: Mapping[str, Any]) 
         ),
         **campaigns.get_recipient_lists(addressee),
     }
+
+
+def list_changed_parts(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
+    """Return the keys of `CHANGE_MESSAGES` in which two frames differ."""
+    old, new = (
+        {
+            "addressee": (list_address_lines(frame["addressee"]), frame["addressee"].get("cc") or []),
+            "exhibits": frame.get("exhibits"),
+        }
+        for frame in (before, after)
+    )
+    return [key for key in CHANGE_MESSAGES if old[key] != new[key]]
+
+
+def list_parts_changed_earlier(session: Session, view: RoundView, member_id: str | None = None) -> list[str]:
+    """Return `list_changed_parts` since the previous round, or since any in which *member_id* was asked."""
+    if view.number == 1:
+        return []
+    query = sa.select(Round.frame).where(Round.letter_id == view.letter_id, Round.number < view.number)
+    if member_id:
+        query = query.join(RollEntry, RollEntry.round_id == Round.id).where(RollEntry.member_id == member_id)
+    else:
+        query = query.where(Round.number == view.number - 1)
+    return sorted({key for old in session.scalars(query) for key in list_changed_parts(old, view.frame)})
+
+
+def has_changed_addressee(session: Session, view: RoundView, letter: LetterView) -> bool:
+    """Return True if the recipients were edited since the round opened. A supplement keeps its letter's."""
+    if letter.supplements:
+        return False
+    current = _describe_addressee(campaigns.load_campaign(session, view.campaign_id).addressee, letter.brief)
+    return bool(list_changed_parts(view.frame, {**view.frame, "addressee": current}))
 
 
 def list_changed_exhibits(session: Session, campaign_id: str, frame: Mapping[str, Any]) -> list[int]:

@@ -293,3 +293,42 @@ def test_weekend_deadline_is_flagged_for_unknown_country():
         if result.code == "deadlines"
     )
     assert item.standing is Severity.mind
+
+
+@pytest.mark.parametrize(
+    ("text", "count"),
+    [
+        *(
+            (text, 1)
+            for text in (
+                "[Date]",
+                "[Minister] and [Minister]",
+                "[X] firms",
+                "[£X million]",
+                "［部署］",
+                "[●]",
+            )
+        ),
+        *(
+            (text, 0)
+            for text in (
+                "[sic]",
+                "[2024] UKSC 1",
+                "[1]",
+                "[2, 3]",
+                "[iv]",
+                "[note 3]",
+                "[T]he",
+                "[emphasis added]",
+            )
+        ),
+        *(
+            (text, 0)
+            for text in ("[our site](https://guild.example)", "Fees^[See below.]", "“We told [the port] so”")
+        ),
+    ],
+)
+def test_text_left_in_square_brackets_gets_one_warning(text, count):
+    results = run_readiness_checks(with_text_replaced("a trade association", text, "en"))
+    found = [result.standing for result in results if result.code == "slots" and result.standing != "good"]
+    assert found == [Severity.mind] * count

@@ -106,6 +106,8 @@ def test_saved_mail_server_sends_test_email_and_disables_test_inbox(browser, smt
     assert [(sent.mail_from, sent.rcpt_tos) for sent in smtp.envelopes] == [
         ("office@alliance.example", [ADMIN])
     ]
+    assert b"Open the portal" in smtp.envelopes[0].content
+    assert "Members cannot open your links" in browser.get("/settings/email")
     assert browser.client.get("/inbox").status_code == 404
     assert "Test inbox" not in browser.get("/settings")
 

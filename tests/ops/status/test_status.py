@@ -104,6 +104,7 @@ def test_doctor_fails_if_the_mail_server_is_unreachable_but_readyz_does_not(app)
     result = run_command(app, "doctor")
     assert result.exit_code == 1
     assert "BAD Could not connect to the" in result.output
+    assert "Warning: Links in emails and letters lead to http://localhost" in result.output
     assert PASSWORD not in result.output
     assert app.test_client().get("/readyz").status_code == 200
 
