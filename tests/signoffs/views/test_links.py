@@ -124,7 +124,9 @@ def test_signer_delegates_works_list_and_forwards_signature_request(site, round_
     assert "Works list" in clerk.confirm(clerk.start(task="works")).text
     assert (
         "Request sent"
-        in signer.send(page, f"{vote}/delegate", name="Oda Jun", email="ceo@company.example").text
+        in signer.send(
+            page, f"{vote}/delegate", name="Oda Jun", email="ceo@company.example", keep_copied=""
+        ).text
     )
     revoked = signer.client.get(signer.path)
     assert revoked.status_code == 404
