@@ -4,14 +4,14 @@ import pytest
 
 from tests.journeys.counting import Counts
 from tests.journeys.test_company_people import enter_code, open_link
-from tests.support.scenarios.browser_journey import CODE, start
+from tests.support.scenarios.browser_journey import CODE, PHONE, start
 
 __all__ = ["start"]  # fixtures
 
 pytestmark = pytest.mark.browser
 
 WORKS = ["The Lighthouse Keeper", "Paper Boats", "Salt and Cedar"]
-NAMES = ["Alder", "Birch", "Cedar", "Damson", "Elder", "Fir", "Gorse", "Hazel"]
+NAMES = ["Alder", "Birch", "Cedar", "Damson", "Elder", "Fir", "Gorse", "Hazel", "Ivy", "Juniper"]
 COMPANIES = {f"kai@{name.lower()}.example": f"{name} Press Ltd" for name in NAMES}
 
 
@@ -97,6 +97,32 @@ def use_two_tabs(journey, email):
     confirm(member, code)
 
 
+def sign_with_previewed_file(journey, email):
+    member = fill_answer(journey, email)
+    member.press("Upload your works list")
+    table = journey.folder / "works.csv"
+    table.write_text("Title,Owner\nWinter Atlas,Ivy\n")
+    member.find_field("Works list").set_input_files(table)
+    enter_code(journey, member, "Continue")
+    member.see("Winter Atlas")
+    member.press("Approve and sign with this list")
+    member.see("Your answer has been recorded.")
+    assert member.take_counts() == Counts(4, 3, 1)
+
+
+def record_emailed_yes(journey, secretary, company):
+    secretary.page.set_viewport_size(PHONE)
+    secretary.take_counts()
+    secretary.press(f"Record answer ({company})")
+    assert len(secretary.page.locator("main").inner_text().split()) <= 120
+    secretary.fill("Representative’s job title", "Director")
+    secretary.fill("Paste the email or a call note", "Yes, add us.")
+    journey.choose_naming(secretary, company)
+    secretary.press("Record approval and authority to send")
+    secretary.see("Receipt")
+    assert secretary.take_counts() == Counts(2, 1, 0)
+
+
 def test_code_survives_what_happens_on_a_phone(start):
     journey = start()
     secretary = journey.set_up()
@@ -113,3 +139,5 @@ def test_code_survives_what_happens_on_a_phone(start):
         close_page_to_read_code(journey, next(emails), works)
     for mishap in reload_code_page, tap_twice, use_late_email, use_two_tabs:
         mishap(journey, next(emails))
+    sign_with_previewed_file(journey, next(emails))
+    record_emailed_yes(journey, secretary, COMPANIES[next(emails)])

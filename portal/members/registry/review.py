@@ -5,8 +5,9 @@ Programs use `importer`, which imports all rows or none.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import astuple, dataclass, field, replace
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -184,7 +185,7 @@ class _Reviewer:
             one.contact_email.casefold(): one for one in comparison.members if not one.left_at
         }
         self._first_lines: dict[str, int] = {}
-        self._named: dict[int, Sequence[MemberView]] = {}
+        self._named: dict[int, list[MemberView]] = {}
         self.lines: dict[str, int] = {}  # The line that stands for each member, by id.
         for company in companies:
             self._named[company.line] = hits = comparison.find_by_name(company.row, self.lines)
@@ -230,7 +231,8 @@ class _Reviewer:
             copy_all=self._decisions.copy_all,
             is_added=action.value == "add",
         )
-        new = replace(comparison.with_country(company), **dict.fromkeys(comparison.find_taken(row, None)))
+        taken: dict[str, Any] = dict.fromkeys(comparison.find_taken(row, None))
+        new = replace(comparison.with_country(company), **taken)
         if company.people:
             new = people.with_contact(new, CompanyPerson(""))
         may_leave = bool(update) and not is_current

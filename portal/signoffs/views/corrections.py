@@ -166,10 +166,10 @@ def edited(letter_id: str) -> ResponseReturnValue:
 
 def _leave_without_edit(act: Actor, letter_id: str) -> ResponseReturnValue:
     view = db.read(edits.find_open_round, act, letter_id=letter_id)
-    if view and not (
-        db.fetch(frame.list_changed_exhibits, view.campaign_id, view.frame)
-        or db.fetch(frame.has_changed_addressee, view, db.fetch(drafting.load_letter, letter_id))
-    ):
+    is_readdressed = view and db.fetch(
+        frame.has_changed_addressee, view, db.fetch(drafting.load_letter, letter_id)
+    )
+    if view and not (is_readdressed or db.fetch(frame.list_changed_exhibits, view.campaign_id, view.frame)):
         return flash_and_redirect(msg("There are no changes to send."), "signoffs.show", round_id=view.id)
     endpoint = "sending.review" if act.may(Permission.round_open) else "drafting.letter"
     return redirect(url_for(endpoint, letter_id=letter_id), 303)

@@ -76,7 +76,7 @@ def restore_answer(page: SigningPage, form: SignoffForm) -> bool:
 def was_shown(page: SigningPage, form: SignoffForm) -> bool:
     """Return True if an answer was kept from a page that showed the letter to which *form* is bound."""
     saved = _load().get(page.line.member_id, {})
-    return saved.get("for") == _identify(page) and saved.get("shown") == _digest_shown(form)
+    return (saved.get("for"), saved.get("shown")) == (_identify(page), _digest_shown(form))
 
 
 def _digest_shown(form: SignoffForm) -> str:
