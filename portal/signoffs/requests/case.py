@@ -63,7 +63,7 @@ def _query_letters(member_ids: tuple[str, ...]) -> sa.Select[Any]:
 
 def load_cases_together(session: Session, campaign_ids: Collection[str]) -> None:
     """Call `db.load_together` for the cases, their letters and their rounds."""
-    rows = _query_case_parts(session, tuple(campaign_ids))
+    rows = _query_case_parts(session, tuple(sorted(campaign_ids)))
     db.load_together(session, campaign_ids)
     db.load_together(session, (row.letter_id for row in rows))
     db.load_together(session, (row.round_id for row in rows if row.round_id))
