@@ -40,6 +40,8 @@ LAYOUT_CLASSES = {
         "even",
         "two",
         "beside",
+        "choice-row",
+        "choice-line",
         "actions",
         "filter",
         "search",

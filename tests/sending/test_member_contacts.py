@@ -127,5 +127,5 @@ def test_request_to_the_contact_is_in_the_imported_language(office, contact, exp
 def test_preview_shows_languages(app, office):
     lines = f"Company\tEmail\tLanguage\nAcme, Inc.\t{BOB}\tJapanese\nKumo Ltd\t{EVE}\t日本語"
     preview = Site(app, office).post(office.staff, "/members/import", 200, lines=lines).text
-    rows = lxml.html.fromstring(preview).find_class("import-company")
+    rows = lxml.html.fromstring(preview).find_class("choice-row")
     assert ["Japanese" in row.text_content() for row in rows] == [True, True]
