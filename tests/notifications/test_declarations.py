@@ -207,7 +207,11 @@ def list_context_sources(use):
     called = {node.id for node in ast.walk(sender) if isinstance(node, ast.Name)}
     # A function that names an email of its own builds its context for that one.
     helpers = [node for node in functions if node.name in called and not list_uses(ast.unparse(node))]
-    modules = [rendering.__file__, "members/company_emails.py", *CONTEXT_MODULES.get(use.name.partition("/")[0], ())]
+    modules = [
+        rendering.__file__,
+        "members/company_emails.py",
+        *CONTEXT_MODULES.get(use.name.partition("/")[0], ()),
+    ]
     return [sender, *helpers, *map(parse_module, modules)]
 
 

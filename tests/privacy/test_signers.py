@@ -67,7 +67,7 @@ def test_person_without_a_seat_is_found_and_erased(app, vote, history):
 
     (member_path,) = find_links(staff, "/search?q=kana+mori", "Kana Mori")
     assert find_links(staff, f"/search?q={EMAIL}", "Kana Mori") == [member_path]
-    (path,) = find_links(staff, member_path, "Kana Mori")
+    (path,) = find_links(staff, member_path, "Erase personal data Kana Mori")
     assert "its links will stop working" in staff.get(path).text
     assert ("person" in list_tables_with(EMAIL)) == (history == "entered a code")
     erase(staff, path)
