@@ -64,6 +64,13 @@ def sign_in_and_approve(journey, contact, *, checked=False):
     return member
 
 
+def confirm_name(journey, member, name):
+    member.open(journey.portal.url)
+    member.press("Confirm name")
+    member.see(name)
+    member.press("Confirm name")
+
+
 def run_first_week(journey, contacts, corrected_name):
     first, second, *others = contacts
     secretary = journey.set_up()
@@ -76,7 +83,7 @@ def run_first_week(journey, contacts, corrected_name):
     secretary.press("Continue")
     secretary.see(corrected_name)
     secretary.press("Send for signature")
-    sign_in_and_approve(journey, first, checked=True).page.close()
+    proposer = sign_in_and_approve(journey, first, checked=True)
     member = sign_in_and_approve(journey, second)
     for contact in others:
         sign_in_and_approve(journey, contact).page.close()
@@ -84,6 +91,7 @@ def run_first_week(journey, contacts, corrected_name):
     secretary.open(journey.portal.url)
     secretary.press("Accept name")
     journey.wishes.merge(first.company, corrected_name)
+    confirm_name(journey, proposer, corrected_name)
 
     secretary.open(f"{journey.portal.url}/members")
     secretary.press(second.company)
@@ -91,10 +99,7 @@ def run_first_week(journey, contacts, corrected_name):
     secretary.fill("Legal name (Latin script)", STAFF_CORRECTION)
     secretary.press("Save")
     journey.wishes.merge(second.company, STAFF_CORRECTION)
-    member.open(journey.portal.url)
-    member.press("Confirm name")
-    member.see(STAFF_CORRECTION)
-    member.press("Confirm name")
+    confirm_name(journey, member, STAFF_CORRECTION)
 
     text = journey.countersign(secretary)
     member.open(journey.portal.url)
