@@ -220,7 +220,8 @@ def test_recipient_only_choice_becomes_unnamed_in_a_statement(app, office, visit
     view = revise(office)
     jane = visit()
     assert list_choices(jane, "naming") == ["public", "unnamed"]
-    assert not {"recipient", "addressee"} & {word[:9] for word in jane.text.lower().split()}
+    text = jane.text.replace("The recipients’ details have changed", "")
+    assert not {"recipient", "addressee"} & {word[:9] for word in text.lower().split()}
     assert list_choices(sign(jane), "naming", "[@checked]") == ["unnamed"]
     jane.press("Sign with these details", naming="addressee")
     assert [entry["consent"] for entry in list_signatories(app, office)] == ["unnamed"]

@@ -86,10 +86,10 @@ class CompanyData:
     """The number of submitted works by their own consent."""
     job_title: str = ""
     english_title: str = ""
-    given_name: str = ""
-    """The name to offer if the request named nobody."""
     supplement_round_id: str | None = None
     """The round of the supplement in which the company signed this text instead."""
+    given_name: str = ""
+    """The name to offer if the request named nobody."""
 
 
 @dataclass(frozen=True)
