@@ -150,6 +150,6 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "desk/erasure_asked": _Email(msg("Account erasure request"), needs_account=True),
     "errands/ended": _Email(msg("Background task finished")),
     "identity/factor": _Email(msg("Sign-in method changed"), needs_account=True),
-    "test": _Email(msg("Test email")),
+    "test": _Email(msg("Test email"), needs_account=True),
 }
 """Each email by the name of its template, ``templates/mail/<name>.txt``, in the order of the log's filter."""
