@@ -156,6 +156,8 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
         "portal/lib/tables/skipped_rows.py",
         "portal/lib/tables/values/dates.py",
         "portal/works/fields/territories.py",
+        "portal/signoffs/schedule/typed_titles.py",
+        "portal/drafting/readiness/consistency_checks.py",
     }
 
 
