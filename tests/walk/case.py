@@ -157,7 +157,7 @@ class CaseActors(Actors):
 
     def _sign_after_detour(self, company: str) -> Iterator[Step]:
         naming = self._choose_narrow_naming()
-        tab = yield from self._answer(company, goals.UPLOAD, naming=naming)
+        tab = yield from self._answer(company, goals.UPLOAD, naming=naming, separator=None, encoding=None)
         # The signer selected it on the page, whether or not the upload button submitted it.
         tab = replace(tab, picks=(Pick("naming", naming, may_widen=False), *tab.picks))
         yield from self._pursue(tab, goals.SIGN, naming=None)
