@@ -1,6 +1,7 @@
 """Personal links and emailed codes: storage, expiry, revocation, rate limits and when codes are not allowed."""
 
 import hmac
+from dataclasses import replace
 from hashlib import sha256
 from types import SimpleNamespace
 
@@ -10,6 +11,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.encryption import get_current_secret
 from portal.core.errors import Forbidden, NotFound, RateLimitExceeded, ValidationError
+from portal.identity import rate_limits
 from portal.identity import service as identity
 from portal.notifications import mailer
 from portal.signoffs.requests import codes
@@ -202,6 +204,17 @@ def test_code_guesses_are_rate_limited(vote):
             codes.open_code_session(act, token=token, code="wrong")
     with pytest.raises(RateLimitExceeded):
         codes.open_code_session(act, token=token, code=code)
+
+
+def test_guesses_from_one_network_are_counted_across_links(vote, monkeypatch):
+    buckets = [replace(bucket, free=1) for bucket in rate_limits.LIMITS["code-guess"]]
+    monkeypatch.setitem(rate_limits.LIMITS, "code-guess", buckets)
+    first, second = send_request(vote), send_request(vote, "other@company.example", member=1)
+    act = anonymous_actor()
+    with pytest.raises(ValidationError):
+        codes.open_code_session(act, token=first, code="wrong")
+    with pytest.raises(RateLimitExceeded):
+        codes.open_code_session(act, token=second, code="wrong")
 
 
 @pytest.mark.both_databases

@@ -109,6 +109,24 @@ def test_any_address_allows_ten_unused_codes_a_day(vote, email, sent):
     assert start_code_session(token)
 
 
+def guess(email, act):
+    with pytest.raises(ValidationError):
+        mailbox.sign_in(act, email=email, browser_token="", code="0")
+
+
+@pytest.mark.parametrize(
+    ("attempt", "email", "allowed"),
+    [(ask, EMAIL, 3), (guess, EMAIL, 5), (ask, "{}@company.example", 50), (guess, "{}@company.example", 50)],
+)
+def test_one_network_is_slowed_down_without_blocking_another(vote, attempt, email, allowed):
+    act = visitor()
+    for number in range(allowed):
+        attempt(email.format(number), act)
+    with pytest.raises(RateLimitExceeded):
+        attempt(email.format(allowed), act)
+    attempt(email.format(allowed), replace(act, address="203.0.113.9"))
+
+
 @pytest.mark.parametrize("reason", ["second factor", "everyone", "provider"])
 def test_code_does_not_bypass_stronger_sign_in(vote, reason):
     person, member_id = create_account(), vote.member_ids[0]
