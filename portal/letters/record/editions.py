@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from itertools import chain
 from typing import Any, Final
 
@@ -224,22 +223,45 @@ def project_record(
     For a statement it is always the public edition's, so that nothing meant for a recipient is rendered.
     The CSV is empty if the letter has no schedule. Raise `ValueError` unless *works* are those that the
     full record was built with.
+
+    From layout 9, a recipient edition that differs from the public one has ``confidential``. The public one
+    never says whether they differ.
     """
     edition = edition if edition in list_editions(full) else EditionKind.public
-    signatories = _load_signatories(full)
     schedule_summary = full["schedule"]
-    build_csv = partial(build_schedule_csv, signatories=signatories, escaped=is_schedule_escaped(full))
-    schedule = build_csv(works) if schedule_summary else b""
+    schedule = _build_csv(full, works) if schedule_summary else b""
     if digest_bytes(schedule) != schedule_summary["digest"] if schedule_summary else works:
         raise ValueError("these are not the works of the record")
+    projection, edition_schedule = _project(full, edition, works, schedule)
+    if full["layout"] >= 9 and edition is EditionKind.addressee:
+        public, _ = _project(full, EditionKind.public, works, schedule)
+        if {**public, "edition": edition.value} != projection:
+            projection["confidential"] = True
+    return projection, edition_schedule
+
+
+def editions_differ(full: Mapping[str, Any], works: Sequence[ScheduledWork]) -> bool:
+    """Return True if the recipient edition discloses more than the public one. A statement's never does."""
+    first, second = ({**project_record(full, edition, works)[0], "edition": None} for edition in EditionKind)
+    return first != second
+
+
+def _build_csv(full: Mapping[str, Any], works: Sequence[ScheduledWork]) -> bytes:
+    return build_schedule_csv(works, _load_signatories(full), escaped=is_schedule_escaped(full))
+
+
+def _project(
+    full: Mapping[str, Any], edition: EditionKind, works: Sequence[ScheduledWork], schedule: bytes
+) -> tuple[dict[str, Any], bytes]:
+    """Return an edition's projection and CSV, given the *schedule* of all the works."""
     visible, hidden = _split_by_visibility(full, edition)
-    listed = filter_edition_works(edition, signatories, works)
+    listed = list_edition_works(full, edition, works)
     if _has_recorded_omissions(full):
         listed = _remove_creators(set(full["redacted"]["creators"][edition]), listed)
     elif listed:
         listed = omit_hidden_creators(full, edition, listed)
     if listed != list(works):
-        schedule = build_csv(listed)
+        schedule = _build_csv(full, listed)
     named = _project_signatories(visible, edition)
     omitted = find_omitted_fields(full, edition, works) if full["layout"] >= 5 else set()
     projection = {key: value for key, value in full.items() if key not in _PRIVATE_KEYS}
@@ -247,7 +269,7 @@ def project_record(
         "kind": "projection",
         "edition": edition.value,
         "signatories": {**full["signatories"], "named": named},
-        "schedule": summarize_schedule(listed, schedule) if schedule_summary else None,
+        "schedule": summarize_schedule(listed, schedule) if full["schedule"] else None,
         "exhibits": redact_exhibits(get_edition_exhibits(full, edition), omitted),
         "commitment": compute_commitment(full),
     }
