@@ -12,9 +12,18 @@ Version 9 replaces the verification page with one line, and marks only a recipie
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 CURRENT: Final = 9
 """The layout of new rounds. A round freezes it, so that its letter is issued as its signers saw it."""
 UNRECORDED: Final = 5
 """The layout of a round that was opened before rounds recorded theirs."""
+
+
+def is_short_supplement(letter: Mapping[str, Any]) -> bool:
+    """Return True if a frame or record is of a supplement that cites its letter instead of repeating it.
+
+    Its record has the text that was signed, but no exhibits. Its file has none of a finished PDF's pages.
+    """
+    return "supplements" in letter and letter.get("layout", UNRECORDED) >= 9

@@ -25,6 +25,7 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
+from portal.core.layouts import is_short_supplement
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.core.statements import is_statement
@@ -524,6 +525,9 @@ def _register_editions(
         )
     record = issue.record
     public = [view.projection["exhibits"] for view in sealed if view.edition == "public"]
+    if is_short_supplement(record):  # What its letter shows stays visible.
+        original = get_issue_by_reference(session, record["supplements"]["reference"])
+        public = [session.get_one(Edition, (original.id, "public")).projection["exhibits"]]
     hide_omitted_exhibits(session, issue.campaign_id, record["exhibits"], public)
     payload = {
         "reference": issue.reference,

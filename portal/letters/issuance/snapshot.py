@@ -40,7 +40,7 @@ from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.promises import list_promised_ids, uses_frozen_search
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.rounds.case_queries import list_roll_names
-from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
+from portal.signoffs.rounds.frame import has_schedule, list_enclosed_exhibits, list_issuer_ids
 from portal.signoffs.schedule.marks import load_marks
 from portal.signoffs.schedule.snapshots import build_round_schedule, list_removed_titles
 from portal.signoffs.supporters import Supporter, list_supporters
@@ -137,7 +137,9 @@ def _build_draft(
     )
     if "supplements" in frozen.frame:
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
-    if numbers := {exhibit["number"] for exhibit in frozen.frame["exhibits"] if "salt" in exhibit}:
+    if numbers := {
+        exhibit["number"] for exhibit in list_enclosed_exhibits(frozen.frame) if "salt" in exhibit
+    }:
         full.setdefault("redacted", {})["offers"] = [
             offer
             for offer in describe_accepted_offers(session, frozen.campaign_id)
@@ -307,6 +309,8 @@ def build_unsent_record(
     """Return a draft record of a letter that has no round yet, by default without signatories or works."""
     letter = _build_letter_content(act, planned, None, house, members.get_time_zone(session, house.settings))
     full = records.build_full_record(letter, signatories, listed, salt=secrets.token_hex(32))
+    if original := planned.frame.get("supplements"):
+        full["supplements"] = queries.describe_supplemented_letter(session, original)
     if uses_frozen_search(full):
         return _with_aliases(session, full, _add_withheld_earlier(session, full, planned))
     # Staff see everything. What to omit depends on the answers, and on what the officer keeps.
@@ -408,7 +412,7 @@ def _build_letter_content(
         log=house.log_facts(),
         seal=house.seal_facts(),
         verify_url=_build_verify_url(reference, house) if reference else "",
-        exhibits=tuple(_to_exhibit_record(exhibit) for exhibit in frame["exhibits"]),
+        exhibits=tuple(map(_to_exhibit_record, list_enclosed_exhibits(frame))),
         countersignatures=tuple(
             records.CountersignatureRecord(
                 names=signature.names,

@@ -12,6 +12,7 @@ from typing import Any
 
 from portal.core.digest import canonical_json, digest_bytes
 from portal.core.i18n.messages import msg
+from portal.core.layouts import is_short_supplement
 from portal.letters.pdf.approval import ApprovalDetails, layout_approval
 from portal.letters.pdf.labels import label
 from portal.letters.pdf.page_template import LayoutContext, PageDecorator, build_heading, build_paragraph
@@ -21,6 +22,7 @@ from portal.letters.pdf.v3.signatories import layout_countersignatures, layout_s
 from portal.letters.pdf.v3.verification_page import layout_draft_notice, layout_verification_page
 from portal.letters.pdf.v5 import assembly
 from portal.letters.pdf.v5.pages import RunningHeads
+from portal.letters.pdf.v5.supplement import layout_supplement
 from portal.letters.record.images import iter_image_refs
 from portal.letters.record.schedule import ScheduleRow, is_schedule_escaped, read_schedule
 from portal.letters.record.schema import LAYOUT, OLDEST_LAYOUT
@@ -80,6 +82,8 @@ def check_letter_layout(projection: Mapping[str, Any], schedule_csv: bytes) -> N
 def _draw_letter(letter: LayoutContext, schedule_csv: bytes) -> PdfCanvas:
     canvas = PdfCanvas(_build_metadata(letter), letter.size)
     layout_letter = assembly.layout_letter if letter.layout >= 5 else _layout_letter
+    if is_short_supplement(letter.record):
+        layout_letter = layout_supplement
     paginate = paginate_balanced if letter.layout >= 5 else paginate_blocks
     works = (
         read_schedule(schedule_csv, escaped=is_schedule_escaped(letter.record)) if letter.has_schedule else ()
@@ -114,7 +118,7 @@ def _finish(
     with_cover: bool = True,
 ) -> bytes:
     """Return the canvas's PDF, appended to the letter's finished PDF if it has one."""
-    if "pdf" not in letter.record:
+    if not letter.uploaded_pages:
         return canvas.finish()
     digest = letter.record["pdf"]["file"]
     if get_file is None or digest_bytes(approved := get_file(digest)) != digest:

@@ -14,6 +14,7 @@ from typing import Any
 from portal.core import statements
 from portal.core.i18n.salutations import build_addressee_block
 from portal.core.i18n.stamps import localize_stamp
+from portal.core.layouts import is_short_supplement
 from portal.letters.pdf.labels import (
     DRAFT_STAMP,
     REHEARSAL_STAMP,
@@ -185,7 +186,11 @@ class LayoutContext:
     @property
     def uploaded_pages(self) -> int:
         """The number of pages of the finished PDF that precede those laid out here. 0 for a typed letter."""
-        return int(self.record["pdf"]["pages"]) if "pdf" in self.record else 0
+        return (
+            int(self.record["pdf"]["pages"])
+            if "pdf" in self.record and not is_short_supplement(self.record)
+            else 0
+        )
 
     @property
     def file_stem(self) -> str:

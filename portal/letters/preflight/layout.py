@@ -44,7 +44,16 @@ _FIXED_SIZE_KEYS: Final = frozenset(
 )
 """Keys that cannot affect whether a letter fits. The cache ignores them."""
 
-_BODY_KEYS: Final = ("sections", "pdf", "languages", "prevails", "annexed", "paper", "presentation")
+_BODY_KEYS: Final = (
+    "sections",
+    "pdf",
+    "languages",
+    "prevails",
+    "annexed",
+    "paper",
+    "presentation",
+    "supplements",
+)
 """The keys that determine the layout of the letter's body."""
 
 _layout_errors: dict[str, ValueError | None] = {}

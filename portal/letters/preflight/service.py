@@ -175,8 +175,7 @@ def check_planned_letter(
         message = msg("A letter made from the template needs a recipient. It cannot be a statement.")
         return (Finding("statement", message, True, "addressee"),)
     full, works = build_planned_record(session, act, planned, house)
-    if original := planned.frame.get("supplements"):
-        full["supplements"] = queries.describe_supplemented_letter(session, original)
+    original = planned.frame.get("supplements")
     choice = publication.find_publication_choice(session, planned.letter.id, full["sections"])
     findings = run_preflight(
         _add_sample_reference(session, full, house),

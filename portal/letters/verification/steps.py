@@ -17,6 +17,7 @@ from portal.audit.signed_note import NoteError, TlogProof, UnknownKeyError, Veri
 from portal.core import layouts
 from portal.core.digest import canonical_json, digest_bytes, digest_of
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.layouts import is_short_supplement
 from portal.letters.record import images
 from portal.letters.record.schedule import read_schedule
 from portal.letters.record.schema import FORMAT
@@ -360,7 +361,7 @@ def _compare_pages(context: _VerificationContext, interpreters: Iterable[Interpr
     assert context.pdf is not None
     assert context.projection is not None
     image_digests = frozenset(str(image["drawn"]) for image in images.iter_image_refs(context.projection))
-    approved = context.projection.get("pdf")
+    approved = None if is_short_supplement(context.projection) else context.projection.get("pdf")
     revision = 1 if approved else 0
     options = {"get_file": lambda _digest: context.data[: approved["size"]]} if approved else {}
     pictures = context.pdf.read_images(image_digests, revision)
@@ -383,7 +384,10 @@ def _check_embedded_files(context: _VerificationContext, projection: Mapping[str
             if (declared["digest"], declared["rows"]) != (digest_bytes(context.schedule), rows):
                 return msg("The embedded schedule of works does not match the record.")
         if "pdf" in projection and (
-            digest_bytes(context.data[: projection["pdf"]["size"]]) != projection["pdf"]["file"]
+            (
+                not is_short_supplement(projection)
+                and digest_bytes(context.data[: projection["pdf"]["size"]]) != projection["pdf"]["file"]
+            )
             or digest_of({key: projection[key] for key in _REVISION_KEYS}) != projection["revision"]["digest"]
         ):
             return msg("The file does not start with the PDF that the signatories approved.")

@@ -40,7 +40,7 @@ from portal.signoffs.disclosure.promises import list_promised_ids, uses_frozen_s
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
-from portal.signoffs.rounds.frame import redact_frame
+from portal.signoffs.rounds.frame import list_enclosed_exhibits, redact_frame
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.schedule.snapshots import build_round_schedule, get_signed_submissions
 from portal.works import service as works
@@ -116,7 +116,7 @@ def get_mention_notice(
         index = TermIndex(terms, map(Term, visible_names))
         return _find_in_text(session, view, index), [
             mention
-            for exhibit in redact_frame(view.frame)["exhibits"]
+            for exhibit in list_enclosed_exhibits(redact_frame(view.frame))
             for field in EXHIBIT_FIELDS
             for mention in _find(index, exhibit.get(field), is_title=field == "work")
         ]

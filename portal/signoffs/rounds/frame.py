@@ -26,7 +26,7 @@ A frame is JSON, with texts keyed by language:
 - ``translation`` and ``coalition`` (see `resolve_coalition`), if the brief has them.
 
 Images are described as in `portal.lib.pdf.images`. A supplement reuses the original letter's frame
-without ``coalition`` and ``issuers``, and adds ``supplements`` (reference and date).
+without ``coalition`` and ``issuers``, has its own ``layout``, and adds ``supplements`` (reference and date).
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ from portal.members import service as members
 from portal.members.registry.paper import get_paper
 from portal.signoffs import consents
 from portal.signoffs.dto import RollLine, RoundView
-from portal.signoffs.models import RollEntry, Round, Visibility
+from portal.signoffs.models import Decision, DeferredSignoff, RollEntry, Round, Signoff, Visibility
 from portal.signoffs.rounds import coalition
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from portal.signoffs.schedule.marks import describe_current_list
@@ -110,6 +110,7 @@ def build_frame(
     if parent := letter.supplements:
         original = session.get_one(Round, parent.round_id).frame
         copied = {key: original[key] for key in original if key not in {"coalition", "assurance", "issuers"}}
+        copied |= _choose_supplement_layout(session, parent.reference)
         return {**copied, **assurance, "supplements": {"reference": parent.reference, "date": parent.date}}
     lines = tuple(lines)
     resolved = resolve_letter_coalition(session, letter, lines)
@@ -146,6 +147,21 @@ def build_frame(
         # The salt prevents guessing the featured works from the digest in `redact_frame`.
         **({} if resolved is None else {"coalition": {**resolved.wanted, "salt": secrets.token_hex(16)}}),
     }
+
+
+def _choose_supplement_layout(session: Session, reference: str) -> dict[str, int]:
+    """Return the current ``layout``, unless deferred signatures wait: they carry over only to their own."""
+    is_settled = sa.exists().where(
+        Signoff.member_id == DeferredSignoff.member_id,
+        (Signoff.id == DeferredSignoff.copy_id)
+        | ((Signoff.round_id == DeferredSignoff.round_id) & (Signoff.decision == Decision.withdraw)),
+    )
+    waiting = sa.select(DeferredSignoff.round_id).where(~is_settled)
+    query = sa.select(Round.frame).where(Round.id.in_(waiting)).order_by(Round.opened_at.desc())
+    for earlier in session.scalars(query).all():
+        if earlier["supplements"]["reference"] == reference:
+            return {"layout": earlier["layout"]} if "layout" in earlier else {}
+    return {"layout": layouts.CURRENT}
 
 
 def describe_association(session: Session) -> dict[str, Any]:
@@ -256,6 +272,11 @@ def get_assurance(frame: Mapping[str, Any]) -> Assurance:
 def has_schedule(frame: Mapping[str, Any]) -> bool:
     """Return True if the campaign collected works lists when the frame was built."""
     return bool(frame.get("schedule", True))
+
+
+def list_enclosed_exhibits(frame: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """Return the exhibits that the round's document encloses. Late signers see the letter's all the same."""
+    return [] if layouts.is_short_supplement(frame) else list(frame["exhibits"])
 
 
 def list_issuer_ids(frame: Mapping[str, Any]) -> list[str]:
