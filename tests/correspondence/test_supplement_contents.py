@@ -53,7 +53,7 @@ def issue_joint_letter(tmp_path):
     return PublicLetter(scenario, open_test_installation(tmp_path / "installation"))
 
 
-def test_supplement_names_remaining_issuers_and_qualifies_the_comparison(database, tmp_path):
+def test_supplement_names_remaining_issuers_and_omits_a_comparison_without_matches(database, tmp_path):
     issued = issue_joint_letter(tmp_path)
     issued.scenario.withdraw(1)
     submit(issued.scenario, 4, "Paper Kite")
@@ -61,8 +61,8 @@ def test_supplement_names_remaining_issuers_and_qualifies_the_comparison(databas
     assert "Paper Kite" in text
     assert "Twin Harbours" not in text + issued.read_pdf(issued.letter)[1]
     assert "Company 1" not in text
-    assert "That letter was issued jointly with: Company 0, Inc." in text
-    assert "first submitted for a supplement, were not compared." in text
+    assert "issued jointly with Company 0, Inc. It is now" in text
+    assert "Annex B" not in text
     assert verification.check_upload(pdf, house=issued.installation).genuine
 
 

@@ -241,7 +241,7 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
     assert pages.axe(anonymous.page, axe, first) + pages.check_overflow(anonymous.page, first) == []
 
     pdf_text = strip_whitespace(extract_pdf_text(second_pdf.read_bytes()))
-    count = "Members joining: 3. Withdrawn so far: 1. Total as of this supplement: 10."
+    count = "It is now signed by 10 members. This excludes one that has withdrawn."
     assert [item for item in (first, count, *joined) if strip_whitespace(item) not in pdf_text] == []
 
     response = anonymous.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")

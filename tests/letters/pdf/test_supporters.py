@@ -100,7 +100,7 @@ def test_supporters_follow_the_members_under_their_own_heading():
 
 @pytest.mark.integration
 def test_supplement_with_only_supporters_says_nothing_about_members():
-    full = build_record(members=(), coalition={"categories": False, "flagships": []})
+    full = build_record(members=(), coalition={"categories": False, "flagships": []}) | {"layout": 8}
     earlier = {"before": 0, "withdrawn": 0, "supporters": {"before": 5, "withdrawn": 1}}
     full["supplements"] = {"reference": "FCA-2026-0000", "date": "2026-11-01", **earlier}
     text = read_pages(full)

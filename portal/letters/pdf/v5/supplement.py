@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
-from typing import Final
+from itertools import product
+from typing import Any, Final
 
 from portal.drafting.text.document import Block, BlockKind, Section
 from portal.letters.pdf.labels import format_count, label
@@ -20,9 +21,13 @@ from portal.letters.pdf.v5.signatories import layout_signatories
 from portal.letters.pdf.v5.signature import layout_signature_block
 from portal.letters.pdf.v5.text import TextLayout
 from portal.letters.record.schedule import ScheduleRow
-from portal.letters.record.supporters import count_supporters
+from portal.letters.record.supporters import count_supporters, list_all_named
+from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import FlowBlock, PageBreak
 
+_MAX_NAMES_ON_ONE_PAGE: Final = 12
+_SPACINGS: Final = (1.0, 0.6)
+"""Factors for the space between blocks."""
 _LABELS: Final = {
     "subject": {"en": "Additional signatories: {subject}", "ja": "{subject}（賛同者の追加）"},
     "letter": {"en": "letter", "ja": "書面"},
@@ -63,16 +68,38 @@ def _label(key: str, language: str, count: int = 0, **values: str) -> str:
 
 def layout_supplement(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield the short letter, and those annexes that have something to add."""
-    language = letter.label_languages[0]
-    yield from mark_language(_layout_signed_text(letter, language, has_works=bool(works)), language)
+    yield from mark_language(_fit_on_one_page(letter, has_works=bool(works)), letter.label_languages[0])
     if works:
         yield from layout_schedule(letter, works)
     if any(work.in_published_list for work in works):
         yield from layout_list_annex(letter, works)
 
 
-def _layout_signed_text(letter: LayoutContext, language: str, *, has_works: bool) -> Iterator[FlowBlock]:
-    """Yield one letter in *language* with a paragraph for each language, under the original's legends."""
+def _fit_on_one_page(letter: LayoutContext, *, has_works: bool) -> list[FlowBlock]:
+    """Return the fullest form that fits one page. A long list, or one that never fits, runs on in full."""
+    is_short = len(list_all_named(letter.record)) <= _MAX_NAMES_ON_ONE_PAGE
+    for record, spacing in product(_iter_forms(letter.record), _SPACINGS) if is_short else ():
+        blocks = [*_layout_signed_text(replace(letter, record=record), has_works=has_works)]
+        for block in blocks:
+            block.before, block.after = block.before * spacing, block.after * spacing
+        if len(paginate_balanced(blocks, letter.frame)) == 1:
+            return blocks
+    return [*_layout_signed_text(letter, has_works=has_works)]
+
+
+def _iter_forms(record: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    """Yield the record, then without the recipient's postal address, then with ever plainer lists."""
+    yield record
+    record = {**record, "addressee": {**record["addressee"], "address": {}}}
+    yield record
+    for style in ("names", "compact"):
+        presentation = {**record.get("presentation", {}), "signatories": style}
+        yield {**record, "categories": None, "presentation": presentation}
+
+
+def _layout_signed_text(letter: LayoutContext, *, has_works: bool) -> Iterator[FlowBlock]:
+    """Yield one letter with a paragraph for each language, under the original's legends and references."""
+    language = letter.label_languages[0]
     subject = _label("subject", language, subject=letter.get_localized(letter.record["subject"], language))
     changes = {"languages": [language], "subject": {language: subject}, "delivery": {}}
     cover = replace(letter, record={**letter.record, **changes})
