@@ -51,6 +51,7 @@ from portal.ops.settings import service as stored_settings
 from portal.ops.settings import views as settings_pages
 from portal.ops.status import views as status
 from portal.rehearsal import views as rehearsal
+from portal.rehearsal.inputs import load_example_association
 from portal.sending import views as sending
 from portal.signoffs import views as signoffs
 from portal.signoffs.views import company_binding, link_auth, resume
@@ -156,7 +157,8 @@ def _open_installation(settings: Settings) -> Installation:
         db.set_database(db.Database(settings.database_url, timeouts))
         if problem := db.check_schema_compatibility(db.get_database()):
             refuse_to_start(problem)
-        installation = stored_settings.use_stored_settings(open_installation(settings))
+        name = load_example_association()["association"]["names"]["en"] if settings.demo else None
+        installation = stored_settings.use_stored_settings(open_installation(settings, association_name=name))
         if not db.is_schema_behind(db.get_database()):
             db.fetch(log.require_consistent, installation.log_key)
             record_hidden_texts()

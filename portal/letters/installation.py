@@ -59,8 +59,11 @@ class Installation:
         return {"origin": self.log_key.origin, "vkey": self.log_key.vkey}
 
 
-def open_installation(settings: Settings) -> Installation:
+def open_installation(settings: Settings, *, association_name: str | None = None) -> Installation:
     """Load the keys and open the file stores, generating any missing keys that can be self-made.
+
+    A new seal file is in *association_name*, which only demos and rehearsals know this early. Otherwise it
+    serves until setup, after which the association's own seal is stored with the settings.
 
     Raise `portal.letters.seal.signer.SealKeyError` if the seal's key is unusable, and
     `portal.audit.signed_note.NoteError` if the log's key or name, or a witness's key, is.
@@ -73,7 +76,7 @@ def open_installation(settings: Settings) -> Installation:
             keys / "log.seed",
             resolve_log_origin(keys / "log.seed", settings.origin, insisted=bool(settings.log_origin)),
         ),
-        sealer=_load_configured_sealer(settings),
+        sealer=_load_configured_sealer(settings, association_name or "Rensho"),
         files=open_file_store(settings, settings.files_dir),
         passing=open_file_store(settings, settings.temp_files_dir),
         attesters=(
@@ -92,7 +95,7 @@ def _build_anchor(url: str, settings: Settings) -> attestation.Attester:
     )
 
 
-def _load_configured_sealer(settings: Settings) -> Sealer:
+def _load_configured_sealer(settings: Settings, name: str) -> Sealer:
     """Load the seal's key from the configured token or file, or fall back to a self-made key."""
     if settings.seal_module:
         PKCS11.require_installed()
@@ -109,7 +112,7 @@ def _load_configured_sealer(settings: Settings) -> Sealer:
     at = datetime.now(UTC) - timedelta(
         days=20 if settings.demo else 0
     )  # The demo issues a letter in the past.
-    p12 = make_self_made_ca(settings.keys_dir, "Rensho", passphrase=passphrase, at=at)
+    p12 = make_self_made_ca(settings.keys_dir, name, passphrase=passphrase, at=at)
     if settings.secret_also:
         change_passphrase(p12, settings.secret_also, passphrase)
     try:

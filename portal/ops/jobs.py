@@ -1,4 +1,4 @@
-"""Background jobs: scheduled backups, revocation checks, alerts, and deleting unreferenced files."""
+"""Background jobs: the default seal, backups, revocation checks, alerts, and deleting unreferenced files."""
 
 from __future__ import annotations
 
@@ -9,16 +9,23 @@ from portal import db
 from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.letters.installation import Installation
+from portal.members.registry.service import CREATE_SEAL_JOB
 from portal.ops import alerts, mailbox
 from portal.ops.backup import checkpoint_copy, schedule
 from portal.ops.backup.file_refs import list_referenced_digests
 from portal.ops.backup.ownership import owns_file_stores
+from portal.ops.settings.changes import create_default_seal
 from portal.ops.status import revocation
 from portal.ops.status import service as status
 from portal.tasks.service import TaskHandler
 
 
 def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
+    jobs.add_handler(
+        Lane.fast,  # Letters are sealed in this lane, so the first one comes after it.
+        CREATE_SEAL_JOB,
+        lambda act, _payload: create_default_seal(act, installation.settings),
+    )
     jobs.add_periodic(
         Lane.slow,
         "files.sweep",

@@ -136,9 +136,11 @@ def _rehearse(
 ) -> bool:
     """Read the input while the installation's keys are being generated, then run and verify the campaign."""
     settings = _build_settings(workspace.folder)
+    name = inputs.load_example_association()["association"]["names"]["en"]
     with ThreadPoolExecutor(1) as pool, EditionVerifier() as verifier:
         # Generating keys and encoding an image release the GIL.
-        installation, signature = pool.submit(open_installation, settings), pool.submit(_load_signature)
+        installation = pool.submit(open_installation, settings, association_name=name)
+        signature = pool.submit(_load_signature)
         rehearsal_input = read_input()
         _print_notices(report, rehearsal_input)
         configure_mappers()  # The first query would do this, and the migration may still be running.

@@ -115,7 +115,7 @@ def test_pages_emails_and_downloads_have_no_japanese(tmp_path, sqlite_template):
     assert {where: found[:5] for where, text in texts.items() if (found := JAPANESE.findall(text))} == {}
     cover = next(email for email in emails if email.to == "clerk@harbour.example")
     assert re.search(r'href="[^"]+/verify/', cover.message.get_body(("html",)).get_content())
-    assert "SELF-MADESEAL" in cover.extract_text()
+    assert "SELF-MADE" not in cover.extract_text()
     assert "Japan" not in cover.extract_text()
     assert any("Claimedworldwide:1." in text for text in texts.values())
     assert {"name_kana", "corporate_number"} <= set(member_form.xpath("//details[not(@open)]//input/@name"))

@@ -145,7 +145,7 @@ def cached_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
     def copy_self_signed_seal(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
         if not (folder / "seal.p12").exists():
-            cached_folder = seals / f"{next(pool_indexes)}-{sha256(passphrase.encode()).hexdigest()}"
+            cached_folder = seals / f"{next(pool_indexes)}-{sha256((name + passphrase).encode()).hexdigest()}"
             with lock, pytest.MonkeyPatch.context() as patch:
                 patch.setattr(pkcs12, "serialize_key_and_certificates", serialize_and_remember)
                 signer.make_self_made_ca(cached_folder, name, passphrase=passphrase, at=at)

@@ -25,7 +25,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import pkcs12
-from cryptography.x509.oid import NameOID
+from cryptography.x509.oid import CertificatePoliciesOID, NameOID
 
 from portal.core.files import write_file_atomically
 from portal.core.i18n.dates import lazy_date
@@ -42,7 +42,18 @@ asn1_preload.preload_asn1_tables()
 
 FIELD: Final = "Seal"
 SELF_MADE: Final = "SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE"
-"""The common name of a self-made seal certificate (at most 64 characters)."""
+"""The common name of the seals that releases up to 0.5 created, which have no other mark."""
+_SELF_MADE_POLICY: Final = x509.CertificatePolicies(
+    [
+        x509.PolicyInformation(
+            CertificatePoliciesOID.ANY_POLICY,
+            [x509.UserNotice(None, "Self-signed by the association, not issued by a certificate authority.")],
+        )
+    ]
+)
+"""The extension that marks a self-made certificate. Existing seals depend on its exact wording."""
+_MAX_NAME_LENGTH: Final = 64
+"""RFC 5280 appendix A.1 counts characters, but ``cryptography`` counts the bytes of a common name."""
 SELF_MADE_NOTICE: Final = msg(
     "The seal certificate was not issued by a certificate authority. Use it for testing only."
 )
@@ -99,9 +110,8 @@ class Sealer:
 
     @property
     def is_self_made(self) -> bool:
-        """Whether the certificate was created by `make_self_made_ca`."""
-        names = self._certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
-        return any(name.value == SELF_MADE for name in names)
+        """Whether the portal created the certificate itself."""
+        return _SELF_MADE_POLICY.public_bytes() in self.certificate_der or f"CN={SELF_MADE}," in self.subject
 
     @property
     def not_before(self) -> datetime:
@@ -150,36 +160,35 @@ class Sealer:
 
 
 def make_self_made_ca(folder: Path, association_name: str, *, passphrase: str, at: datetime) -> Path:
-    """Create ``seal.p12`` and ``seal.pem`` in *folder* unless the former exists, and return its path.
-
-    Intended for local development, demos and rehearsals. The root's private key is discarded, so no second
-    certificate can be issued under it. The seal uses RSA 3072, which every PDF reader supports.
-    """
-    p12, pem = folder / "seal.p12", folder / "seal.pem"
+    """Create ``seal.p12`` and ``seal.pem`` in *folder* unless the former exists, and return its path."""
+    p12 = folder / "seal.p12"
     if p12.exists():
         return p12
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+    encrypted, certificates = generate_seal(association_name, passphrase=passphrase, at=at)
+    write_file_atomically(p12, encrypted, 0o600, replace=False)
+    if p12.read_bytes() == encrypted:  # Otherwise another process created it first during startup.
+        (folder / "seal.pem").write_bytes(certificates.encode())
+    return p12
+
+
+def generate_seal(association_name: str, *, passphrase: str, at: datetime) -> tuple[bytes, str]:
+    """Return a new self-signed seal, valid for ten years, as PKCS#12 data and its certificates (PEM).
+
+    The root's private key is discarded, so no second certificate can be issued under it. The seal uses
+    RSA 3072, which every PDF reader supports.
+    """
     root_key, seal_key = ec.generate_private_key(ec.SECP384R1()), rsa.generate_private_key(65537, 3072)
-    root_name = _build_subject(association_name, "SELF-MADE ROOT / NOT A QUALIFIED CERTIFICATE")
+    root_name = _build_subject(association_name, association_name, "Self-signed root")
     root = _build_certificate(root_name, root_key.public_key(), root_name, root_key, at, is_ca=True)
+    seal_name = _build_subject(association_name, association_name, "Self-signed seal")
     seal = _build_certificate(
-        _build_subject(association_name, SELF_MADE),
-        seal_key.public_key(),
-        root_name,
-        root_key,
-        at,
-        is_ca=False,
+        seal_name, seal_key.public_key(), root_name, root_key, at, is_ca=False, policy=_SELF_MADE_POLICY
     )
     encrypted = pkcs12.serialize_key_and_certificates(
         b"seal", seal_key, seal, [root], serialization.BestAvailableEncryption(passphrase.encode())
     )
-    write_file_atomically(p12, encrypted, 0o600, replace=False)
-    if p12.read_bytes() != encrypted:  # Another process created it first during startup.
-        return p12
-    pem.write_bytes(
-        b"".join(certificate.public_bytes(serialization.Encoding.PEM) for certificate in (seal, root))
-    )
-    return p12
+    return encrypted, _to_pem((_to_der(seal), _to_der(root)))
 
 
 def change_passphrase(p12: Path, old: str, new: str) -> None:
@@ -301,11 +310,12 @@ def _to_der(certificate: x509.Certificate) -> bytes:
     return certificate.public_bytes(serialization.Encoding.DER)
 
 
-def _build_subject(association_name: str, common_name: str) -> x509.Name:
+def _build_subject(organization: str, common_name: str, *units: str) -> x509.Name:
+    common_name = common_name.encode()[:_MAX_NAME_LENGTH].decode(errors="ignore")
     return x509.Name(
         [
-            # RFC 5280 appendix A.1: at most 64 characters each.
-            x509.NameAttribute(NameOID.ORGANIZATION_NAME, association_name[:64]),
+            x509.NameAttribute(NameOID.ORGANIZATION_NAME, organization[:_MAX_NAME_LENGTH]),
+            *(x509.NameAttribute(NameOID.ORGANIZATIONAL_UNIT_NAME, unit) for unit in units),
             x509.NameAttribute(NameOID.COMMON_NAME, common_name),
         ]
     )
@@ -319,6 +329,7 @@ def _build_certificate(
     at: datetime,
     *,
     is_ca: bool,
+    policy: x509.CertificatePolicies | None = None,
 ) -> x509.Certificate:
     usage = x509.KeyUsage(
         digital_signature=not is_ca,
@@ -331,7 +342,7 @@ def _build_certificate(
         encipher_only=False,
         decipher_only=False,
     )
-    return (
+    builder = (
         x509.CertificateBuilder()
         .subject_name(subject)
         .issuer_name(issuer)
@@ -345,8 +356,10 @@ def _build_certificate(
         .add_extension(
             x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()), critical=False
         )
-        .sign(issuer_key, hashes.SHA384())
     )
+    if policy:
+        builder = builder.add_extension(policy, critical=False)
+    return builder.sign(issuer_key, hashes.SHA384())
 
 
 # --- Sealing ---

@@ -24,10 +24,13 @@ from portal.members.models import Association, Colleague, Member, MemberKind, Me
 from portal.members.names import OrderRule, sort_members
 from portal.members.people.access import end_access
 from portal.members.registry import validation
-
-# --- Association ---
 from portal.members.registry.cells import find_member_country
 from portal.members.registry.name_index import NameIndex
+
+CREATE_SEAL_JOB: Final = "seal.create"
+"""The job kind that creates a new association's self-signed seal."""
+
+# --- Association ---
 
 
 def get_association(session: Session) -> AssociationView:
@@ -76,12 +79,13 @@ def set_association(
     settings: Mapping[str, Any] | None = None,
     choices: Mapping[str, Any] | None = None,
     shown: str | None = None,
+    with_seal: bool = False,
 ) -> AssociationView:
     """Create or update the association.
 
     *settings* replaces all additional settings (None keeps them), and *choices* then overrides individual
     ones. Raises `StaleDataError` if *shown*, the digest of the values that the form displayed, is out of
-    date.
+    date. *with_seal* has the worker create a seal in the association's name, if the association is new.
     """
     require_permission(act, Permission.association_edit)
     problems = validation.get_association_errors(names, code, contact, order_rule, address)
@@ -106,6 +110,8 @@ def set_association(
     }
     if row is None:
         session.add(Association(id=1, **values))
+        if with_seal:
+            queue.enqueue_job(session, CREATE_SEAL_JOB, CREATE_SEAL_JOB, {}, act.at)
     else:
         for name, value in values.items():
             setattr(row, name, value)

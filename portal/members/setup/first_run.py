@@ -123,6 +123,7 @@ def _create_association(session: Session, admin: Actor, answers: SetupAnswers) -
         language=answers.language,
         order_rule=get_order_rule_for_language(answers.language).value,
         settings={"assurance": Assurance.standard.value, "timezone": answers.timezone},
+        with_seal=True,
     )
 
 

@@ -53,7 +53,7 @@ def edit_association() -> ResponseReturnValue:
         form.timezone.data = zone
 
     def save() -> LazyMessage:
-        db.run(members.set_association, current_actor(), **form.values)
+        db.run(members.set_association, current_actor(), **form.values, with_seal=True)
         return msg("Settings saved.")
 
     is_zone_fixed = current_settings().is_timezone_fixed

@@ -7,17 +7,19 @@ from typing import Final
 
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.config import InvalidSettingError, Settings
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, FieldError, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.identity.rate_limits import count_attempt, get_rate_limits
+from portal.members import service as members
 from portal.notifications.failures.resend import ResendPolicy, reissue_test_inbox
 from portal.notifications.queue_status import resume_queue
 from portal.ops.settings import store
-from portal.ops.settings.seals import CheckedSeal
+from portal.ops.settings.seals import CheckedSeal, generate_stored_seal
 from portal.ops.settings.service import apply_values, is_overridden
 from portal.ops.settings.store import Section, Values
 
@@ -96,6 +98,24 @@ def save_seal(session: Session, act: Actor, *, settings: Settings, seal: Checked
     require_editable(act, settings, Section.seal)
     store.write_section(session, Section.seal, seal.values, settings.secrets, seal.sealer.pem())
     _record_change(session, act, Section.seal, "saved")
+
+
+def create_default_seal(act: Actor, settings: Settings, *, replace: bool = False) -> None:
+    """Store a self-signed seal in the association's name. Without *replace*, keep one that is stored.
+
+    Call this outside a transaction, because generating the key is slow. Raise `NotFound` before setup.
+    """
+    require_permission(act, PERMISSION, about=step_up_binding(BINDING, Section.seal.value))
+    association = db.fetch(members.get_association)
+    name = get_localized_text(association.names, association.language)
+    values, certificates = generate_stored_seal(name, act.at)
+
+    def save(session: Session, act: Actor) -> None:
+        if replace or Section.default_seal not in store.load_sections(session):
+            store.write_section(session, Section.default_seal, values, settings.secrets, certificates)
+            _record_change(session, act, Section.default_seal, "saved")
+
+    db.run(save, act)
 
 
 def remove_section(session: Session, act: Actor, *, settings: Settings, section: Section) -> None:

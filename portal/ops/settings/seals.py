@@ -1,4 +1,4 @@
-"""Convert between an uploaded seal and its stored form."""
+"""Convert between an uploaded or self-signed seal and its stored form."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import base64
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import lru_cache
+from secrets import token_urlsafe
 from typing import Any, Final, NoReturn
 
 from asn1crypto import pem
@@ -16,7 +17,7 @@ from portal.config import Settings
 from portal.core.encryption import Secrets
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal.chain import OPERATOR_POLICY, UPLOAD_POLICY
-from portal.letters.seal.signer import Sealer, SealKeyError, load_sealer_from_bytes
+from portal.letters.seal.signer import Sealer, SealKeyError, generate_seal, load_sealer_from_bytes
 from portal.letters.seal.trial import check_sealer
 from portal.lib.http_client import EgressPolicy
 from portal.ops.settings.store import StoredSection, Values
@@ -42,6 +43,13 @@ def check_upload(data: bytes, passphrase: str, settings: Settings, at: datetime)
     sealer = check_sealer(load_sealer_from_bytes(data, passphrase, reach=_get_policy(settings)), at)
     values = {_FILE: base64.b64encode(data).decode(), _PASSPHRASE: passphrase, _ISSUERS: sealer.issuers_pem()}
     return CheckedSeal(sealer, values)
+
+
+def generate_stored_seal(association_name: str, at: datetime) -> tuple[Values, str]:
+    """Return the values and certificates (PEM) to store for a new self-signed seal."""
+    passphrase = token_urlsafe()
+    data, certificates = generate_seal(association_name, passphrase=passphrase, at=at)
+    return {_FILE: base64.b64encode(data).decode(), _PASSPHRASE: passphrase, _ISSUERS: ""}, certificates
 
 
 def load_stored_sealer(stored: StoredSection, settings: Settings) -> Sealer:

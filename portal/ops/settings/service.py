@@ -59,7 +59,9 @@ def get_effective_installation(installation: Installation) -> Installation:
     """
     settings, sealer = installation.settings, installation.sealer
     unreadable: dict[str, LazyMessage] = {}
-    sections = _load_sections()
+    sections = dict(_load_sections())
+    if Section.default_seal in sections:
+        sections.setdefault(Section.seal, sections.pop(Section.default_seal))
     for section in Section:
         stored = sections.get(section)
         if stored is None or is_overridden(installation.settings, section):

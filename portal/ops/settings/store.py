@@ -28,6 +28,8 @@ class Section(StrEnum):
     mail = "mail"
     seal = "seal"
     timestamps = "timestamps"
+    default_seal = "default_seal"
+    """The association's self-signed seal, which is used unless ``seal`` holds an uploaded one."""
 
 
 @dataclass(frozen=True)

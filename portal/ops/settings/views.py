@@ -19,7 +19,7 @@ from portal.letters.verification.service import EXPIRY_WARNING
 from portal.notifications import imap
 from portal.notifications.diagnostics import check_links, send_test_email
 from portal.ops import mailbox
-from portal.ops.settings import changes, seals
+from portal.ops.settings import changes, seals, store
 from portal.ops.settings.changes import PERMISSION
 from portal.ops.settings.forms import MailForm, SealForm, ServerForm, SettingsForm, TimestampForm
 from portal.ops.settings.service import is_overridden
@@ -123,8 +123,20 @@ def seal() -> ResponseReturnValue:
 
 @route(bp, "/settings/seal/remove", PERMISSION, methods=["GET", "POST"])
 def remove_seal() -> ResponseReturnValue:
-    """Delete the uploaded certificate and return to the self-made seal."""
-    return _handle_removal(Section.seal, msg("The self-made seal is now in use."), "settings.seal")
+    """Delete the uploaded certificate and return to the self-signed seal."""
+    return _handle_removal(Section.seal, msg("The self-signed seal is now in use."), "settings.seal")
+
+
+@route(bp, "/settings/seal/replace", PERMISSION, methods=["GET", "POST"])
+def replace_seal() -> ResponseReturnValue:
+    """Replace the self-signed seal with a new one in the association's current name."""
+    form = SettingsForm(Section.seal)
+
+    def save() -> LazyMessage:
+        changes.create_default_seal(form.verify_step_up(), current_installation().settings, replace=True)
+        return msg("Self-signed seal replaced.")
+
+    return _handle_form(form, save, partial(_render, "replace_seal"), "settings.seal")
 
 
 def _render_seal(form: SettingsForm) -> str:
@@ -137,7 +149,7 @@ def _render_seal(form: SettingsForm) -> str:
         issuer=seals.get_issuer(sealer),
         seal_problem=sealer.problem(now),
         expires_soon=sealer.not_after - now < EXPIRY_WARNING,
-        is_uploaded=sealer.fingerprint != installation.sealer.fingerprint,
+        is_uploaded=Section.seal in db.fetch(store.load_sections),
     )
 
 

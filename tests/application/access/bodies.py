@@ -444,7 +444,7 @@ BODIES: Mapping[str, BodySource] = {
     "desk.choose_signer": {"email": "chosen@member.example", "name": "Rin Oda"},
     "members.edit_association": _edit_association,
     "members.assurance": {"level": "strict"}, "members.officer": {"title": "Chair"}, "members.setup": {},
-    "status.backup": {},
+    "status.backup": {}, "settings.replace_seal": {},
     "settings.email": {}, "settings.seal": {}, "settings.remove_seal": {}, "settings.remove_timestamps": {},
     "settings.test_email": {}, "settings.test_timestamps": {}, "settings.timestamps": {"url": "http://localhost/"},
     "members.reminder_settings": {"vote_reminders": "3"}, "members.signing_rules": {},

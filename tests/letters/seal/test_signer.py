@@ -9,8 +9,9 @@ import pytest
 from cryptography import x509
 from pyhanko.sign.signers import SimpleSigner
 
-from portal.letters.seal.signer import SealKeyError, load_sealer, make_self_made_ca
+from portal.letters.seal.signer import SealKeyError, load_sealer, load_sealer_from_bytes, make_self_made_ca
 from tests.letters.seal_examples import AT, get_test_sealer, make_sealed_letter, render_stub_pdf
+from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
 
 
 def test_sealing_appends_one_update_and_leaves_the_letter_unchanged():
@@ -38,7 +39,8 @@ def test_self_made_certificate_is_labelled_and_issued_by_its_own_root():
     sealer = get_test_sealer()
     assert sealer.is_self_made
     assert (
-        sealer.subject == "CN=SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE,O=Fictional Creators Association"
+        sealer.subject
+        == "CN=Fictional Creators Association,OU=Self-signed seal,O=Fictional Creators Association"
     )
     assert re.fullmatch(r"sha256:[0-9a-f]{64}", sealer.fingerprint)
     assert sealer.not_after > datetime(2036, 1, 1, tzinfo=UTC)
@@ -84,3 +86,8 @@ def test_cached_seal_key_signs_like_pyhanko_without_being_reloaded(monkeypatch):
     expected = SimpleSigner.sign_raw(signer, b"letter", "sha256")
     monkeypatch.delattr(SimpleSigner, "sign_raw")
     assert signer.sign_raw(b"letter", "sha256") == expected
+
+
+def test_seal_of_an_earlier_release_is_still_self_made():
+    data = make_certificate_file("SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE")
+    assert load_sealer_from_bytes(data, PASSPHRASE).is_self_made

@@ -8,17 +8,21 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound
+from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition
 from portal.letters.register.certificates import build_seal_pem
 from portal.letters.seal.signer import SealKeyError
 from portal.letters.verification.service import get_seal_certificates
 from portal.letters.verification.signature import PinnedCertificate, find_signatures, verify_signature
+from portal.members import service as members
 from portal.notifications import delivery, mailer
+from portal.ops.jobs import register_jobs
 from portal.ops.settings import changes, seals, store
 from portal.ops.settings.service import use_stored_settings
 from portal.ops.settings.store import Section
 from tests.letters.world import open_test_installation
+from tests.members.conftest import PASSWORD
 from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
 from tests.signoffs import conftest
 
@@ -82,3 +86,53 @@ def test_nothing_is_sealed_with_unreadable_settings(scenario, installation, issu
     db.run(lambda session, _act: store.write_section(session, section, {}, "another key", pem), SYSTEM)
     with pytest.raises(SealKeyError, match="cannot be read"):
         issuance.seal_issue(scenario.staff, issue_id=issue_id, house=installation)
+
+
+def test_setup_creates_one_seal_in_the_name_of_the_association(sqlite_database, installation):
+    name = "一般社団法人架空コンテンツ協会"
+    answers = members.SetupAnswers(
+        name="Hana Sato",
+        email="hana@alliance.example",
+        password=PASSWORD,
+        association=name,
+        language="ja",
+        timezone="Asia/Tokyo",
+        officer_title="会長",
+    )
+    db.run(members.complete_setup, SYSTEM, token=db.run(members.create_setup_link, SYSTEM), answers=answers)
+    jobs = JobRegistry()
+    register_jobs(jobs, installation)
+    jobs.create_worker(Lane.fast).drain(SYSTEM.at)
+
+    sealer = installation.current().sealer
+    assert sealer.subject == f"CN={name},OU=Self-signed seal,O={name}"
+    assert sealer.is_self_made
+    changes.create_default_seal(SYSTEM, installation.settings)  # A job can run twice.
+    assert installation.current().sealer.fingerprint == sealer.fingerprint
+
+
+@pytest.mark.integration
+def test_uploaded_seal_takes_the_place_of_the_default_until_it_is_removed(scenario, installation):
+    changes.create_default_seal(SYSTEM, installation.settings)
+    default = installation.current().sealer
+    uploaded = install_seal(installation, "Self-signed seal")
+    assert not uploaded.is_self_made
+    assert installation.current().sealer.fingerprint == uploaded.fingerprint
+    assert not installation.current().unreadable_settings
+    db.run(changes.remove_section, SYSTEM, settings=installation.settings, section=Section.seal)
+    assert installation.current().sealer.fingerprint == default.fingerprint
+
+
+@pytest.mark.integration
+def test_letter_still_verifies_after_the_default_seal_is_replaced(scenario, installation, issue_id):
+    changes.create_default_seal(SYSTEM, installation.settings)
+    issuance.seal_issue(scenario.staff, issue_id=issue_id, house=installation)
+    changes.create_default_seal(SYSTEM, installation.settings, replace=True)
+
+    query = sa.select(Edition.projection, Edition.file_digest)
+    projection, digest = db.fetch(lambda session: session.execute(query).first())
+    data, fingerprint = installation.files.get(digest), projection["seal"]["fingerprint"]
+    assert fingerprint != installation.current().sealer.fingerprint
+    published = build_seal_pem(SYSTEM, installation=installation, fingerprint=fingerprint)
+    for pem in (published, get_seal_certificates(projection, lambda: data, installation)):
+        verify_signature(data, *find_signatures(data), PinnedCertificate.parse(pem))

@@ -13,6 +13,7 @@ from portal.audit import log
 from portal.cli.keys import renew
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
+from portal.jobs.models import Job
 from portal.members import service as members
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.queue_status import get_queue_status
@@ -196,6 +197,7 @@ def test_changing_system_settings_requires_step_up_authentication(browser):
     browser.post("/settings/email", 422, **MAIL)
     browser.post("/settings/timestamps", 422, url="http://localhost/")
     browser.post("/settings/seal/remove", 422)
+    browser.post("/settings/seal/replace", 422)
     assert "Confirm your identity to continue" in upload(browser, b"not opened", 422)
     assert list_rows() == []
     browser.post("/settings/email", **MAIL, password=PASSWORD)
@@ -355,3 +357,15 @@ def test_stored_settings_survive_a_new_secret_key(browser):
     db.run(renew, SYSTEM, secrets=("n" * 40, installation.settings.secret_key))
     rotated = replace(installation, settings=replace(installation.settings, secret_key="n" * 40))
     assert rotated.current().settings.mail_password == SECRET
+
+
+def test_existing_seal_is_kept_until_it_is_replaced(browser):
+    db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en", with_seal=True)
+    assert db.fetch(lambda session: session.scalars(sa.select(Job).filter_by(kind="seal.create")).all()) == []
+    assert "/settings/seal/replace" in browser.get("/settings/seal")
+
+    browser.post("/settings/seal/replace")
+    first = get_current(browser).sealer
+    assert first.subject.startswith(f"CN={ASSOCIATION['names']['en']},OU=Self-signed seal,")
+    browser.post("/settings/seal/replace")
+    assert browser.client.get("/verify/seal.pem").text == get_current(browser).sealer.pem() != first.pem()
