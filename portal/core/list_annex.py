@@ -55,6 +55,12 @@ _WORDING: Final[Mapping[str, Mapping[str, str]]] = {
         "ja": "点数は、この版に掲げた作品のみを数えたものです。印のない作品がリストに掲載されている"
         "可能性もあります。本別紙は、リスト又は作品の利用について述べるものではありません。",
     },
+    "schedule_limits": {
+        "en": "Only the works that the schedule lists are counted, and an unmarked work may also appear in "
+        "the list. This annex makes no statement about any use of the list or of the works.",
+        "ja": "点数は、目録に掲げた作品のみを数えたものです。印のない作品がリストに掲載されている"
+        "可能性もあります。本別紙は、リスト又は作品の利用について述べるものではありません。",
+    },
     "not_compared": {
         "en": "Works added or changed after the comparison, such as any first submitted for a supplement, "
         "were not compared. ",
@@ -70,19 +76,23 @@ _WORDING: Final[Mapping[str, Mapping[str, str]]] = {
 
 
 def build_list_annex_text(
-    cited: Mapping[str, Any], count: int | None, language: str, day: str
+    cited: Mapping[str, Any], count: int | None, language: str, day: str, *, layout: int = 8
 ) -> dict[str, str]:
     """Return the annex's ``finding``, ``method``, ``limits``, ``source``, ``date``, ``rows`` and ``sha256``.
 
     *cited* is the ``published_list`` of a frame or record, and *day* is its date, formatted. *count* is the
     number of marked works, or None while it is not known. Any *language* but Japanese gets English.
     For a list in several files (layout 7), ``sha256`` has a label and then one line for each file.
+    From *layout* 9, ``limits`` mentions no edition.
     """
     language = "ja" if language == "ja" else "en"
     values = {**cited, "count": "[…]" if count is None else f"{count:,}", "mark": MARK, "day": day}
     values["sha256"] = cited["sha256"].removeprefix("sha256:")
     texts = {key: wording[language].format_map(values) for key, wording in _WORDING.items()}
     current_method, not_compared = texts.pop(CURRENT_METHOD), texts.pop("not_compared")
+    schedule_limits = texts.pop("schedule_limits")
+    if layout >= 9:
+        texts["limits"] = schedule_limits
     if cited.get("method") == CURRENT_METHOD:
         texts["method"] = current_method
         texts["limits"] = not_compared + texts["limits"]

@@ -491,7 +491,8 @@ def _build_signature_reason(record: Mapping[str, Any], edition: records.EditionK
     officers = ", ".join(
         next(iter(signature["names"].values()), "") for signature in record["countersignatures"]
     )
-    text = f"{record['reference']}, {edition.value} edition; countersigned by {officers}"
+    edition_name = f", {edition.value} edition" if record["layout"] < 9 else ""
+    text = f"{record['reference']}{edition_name}; countersigned by {officers}"
     stamp = "REHEARSAL 予行" if "ja" in record["languages"] else "REHEARSAL"
     return f"{stamp} – not a letter. {text}" if record["rehearsal"] else text
 

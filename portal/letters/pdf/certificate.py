@@ -30,6 +30,7 @@ from portal.letters.pdf.page_template import (
     build_small_text,
 )
 from portal.letters.pdf.v3.signatories import layout_countersignatures
+from portal.letters.pdf.v5.verification_page import describe_seal
 from portal.letters.record.schema import compute_commitment
 from portal.letters.record.supporters import list_supporters
 from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, get_sans_family, get_serif_family
@@ -104,6 +105,8 @@ def _layout_certificate(letter: LayoutContext) -> Iterator[FlowBlock]:
         multilingual_label("digests", languages), main, level=2, bookmark=label("digests", main)
     )
     yield _build_digests_table(letter)
+    for language in letter.label_languages if letter.layout >= 9 else ():
+        yield build_small_text(describe_seal(letter, language), language, before=4)
 
 
 def _layout_mandate(letter: LayoutContext) -> Iterator[FlowBlock]:
@@ -327,6 +330,11 @@ def _build_digests_table(letter: LayoutContext) -> TableBlock:
         ("seal_subject", str(seal.get("subject") or "")),
         ("seal_fingerprint", str(seal.get("fingerprint") or "")),
     ]
+    if letter.layout >= 9:
+        approved = (
+            label("approved_pdf_value", letter.main_language, **record["pdf"]) if "pdf" in record else ""
+        )
+        fields += [("approved_pdf", approved), ("verify", record["verify_url"])]
     rows = [(multilingual_label(key, languages), value) for key, value in fields]
     rows += [
         (multilingual_label("exhibit", languages, " / ", n=exhibit["number"]), str(exhibit["sha256"]))

@@ -384,7 +384,24 @@ _LAYOUT_8_WORDS: Mapping[str, Mapping[str, str]] = {
         "ja": "標準：署名者宛てのメールの認証コードで署名できます。署名権限は署名者本人の申告によります。",
     },
 }
-_ALL_WORDS = {**_LAYOUT_8_WORDS, **_LAYOUT_7_WORDS, **_LAYOUT_6_WORDS, **LAYOUT_5_WORDS, **WORDS}
+
+_LAYOUT_9_WORDS: Mapping[str, Mapping[str, str]] = {
+    "confidential": {"en": "Confidential edition", "ja": "非公開版"},
+    "file_evidence": {"en": "Record for verification (JSON)", "ja": "検証用の記録 (JSON)"},
+    "approved_pdf": {"en": "Approved PDF", "ja": "承認されたPDF"},
+    "approved_pdf_value": {
+        "en": "The first {size:,} bytes of the sealed file\n{file}",
+        "ja": "eシールを付したファイルの先頭{size:,}バイト\n{file}",
+    },
+}
+_ALL_WORDS = {
+    **_LAYOUT_8_WORDS,
+    **_LAYOUT_9_WORDS,
+    **_LAYOUT_7_WORDS,
+    **_LAYOUT_6_WORDS,
+    **LAYOUT_5_WORDS,
+    **WORDS,
+}
 
 
 def label(key: str, language: str, /, **values: object) -> str:

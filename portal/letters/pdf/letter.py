@@ -180,8 +180,9 @@ def _build_metadata(letter: LayoutContext) -> PdfMetadata:
 def _build_attachments(letter: LayoutContext, schedule_csv: bytes) -> list[PdfAttachment]:
     stem, main = letter.file_stem, letter.main_language
     record = canonical_json(dict(letter.record))
+    description = label("file_record" if letter.layout < 9 else "file_evidence", main)
     attachments = [
-        PdfAttachment(f"record.{stem}.json", "application/json", "Data", label("file_record", main), record),
+        PdfAttachment(f"record.{stem}.json", "application/json", "Data", description, record),
         PdfAttachment(f"schedule.{stem}.csv", "text/csv", "Data", label("file_schedule", main), schedule_csv),
     ]
     return attachments if letter.has_schedule else attachments[:1]

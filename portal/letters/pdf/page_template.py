@@ -163,7 +163,12 @@ class LayoutContext:
         return self.get_edition_name(self.languages)
 
     def get_edition_name(self, languages: Sequence[str]) -> str:
-        """Return the edition's name in *languages*, or "" for a statement, which has only one edition."""
+        """Return the edition's name in *languages*, or "" for a statement, which has only one edition.
+
+        From layout 9, only a recipient edition that differs from the public one has a name.
+        """
+        if self.layout >= 9:
+            return multilingual_label("confidential", languages) if self.record.get("confidential") else ""
         edition = self.record.get("edition") or "none"
         if edition == "addressee" and self.layout >= 6:
             edition = "recipient"

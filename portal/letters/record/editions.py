@@ -270,7 +270,7 @@ def _project(
         "edition": edition.value,
         "signatories": {**full["signatories"], "named": named},
         "schedule": summarize_schedule(listed, schedule) if full["schedule"] else None,
-        "exhibits": redact_exhibits(get_edition_exhibits(full, edition), omitted),
+        "exhibits": redact_exhibits(get_edition_exhibits(full, edition), omitted, layout=full["layout"]),
         "commitment": compute_commitment(full),
     }
     if supporters := list_supporters(full):

@@ -18,13 +18,16 @@ from portal.lib.pdf.pagination import FlowBlock, PageBreak
 def layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield all blocks. Each part after the signed text starts its own page if it needs one."""
     yield from _layout_signed_texts(
-        letter, letter.languages[:1] if letter.annexes_translations else letter.languages
+        letter,
+        letter.languages[:1] if letter.annexes_translations else letter.languages,
+        has_line=letter.layout >= 9,
     )
     yield from layout_exhibits(letter, works)
     yield from layout_schedule(letter, works)
     yield from layout_list_annex(letter, works)
     yield from layout_translations(letter)
-    yield from layout_verification_page(letter)
+    if letter.layout < 9:
+        yield from layout_verification_page(letter)
 
 
 def layout_texts(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
@@ -32,9 +35,11 @@ def layout_texts(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
     return _layout_signed_texts(letter, letter.languages)
 
 
-def _layout_signed_texts(letter: LayoutContext, languages: Sequence[str]) -> Iterator[FlowBlock | PageBreak]:
+def _layout_signed_texts(
+    letter: LayoutContext, languages: Sequence[str], *, has_line: bool = False
+) -> Iterator[FlowBlock | PageBreak]:
     for number, language in enumerate(languages):
         if number:
             yield PageBreak()
-        blocks = layout_signed_text(letter, language, layout_signatories(letter, language))
+        blocks = layout_signed_text(letter, language, layout_signatories(letter, language), has_line=has_line)
         yield from mark_language(blocks, language)

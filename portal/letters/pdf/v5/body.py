@@ -26,6 +26,7 @@ from portal.letters.pdf.v5.opening import layout_opening
 from portal.letters.pdf.v5.signature import layout_signature_block
 from portal.letters.pdf.v5.signature_page import layout_signature_page_head
 from portal.letters.pdf.v5.text import JAPANESE_CLOSINGS, TextLayout
+from portal.letters.pdf.v5.verification_line import add_verification_line
 from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.canvas import GREY, get_serif_family
 from portal.lib.pdf.page_balance import keep_end_with_next
@@ -98,9 +99,12 @@ def _label(key: str, language: str, **values: object) -> str:
 
 
 def layout_signed_text(
-    letter: LayoutContext, language: str, signatories: Iterable[FlowBlock] = ()
+    letter: LayoutContext, language: str, signatories: Iterable[FlowBlock] = (), *, has_line: bool = False
 ) -> Iterator[FlowBlock | PageBreak]:
-    """Yield the letter in *language*. The signature is on the same page as the last lines of the text."""
+    """Yield the letter in *language*. The signature is on the same page as the last lines of the text.
+
+    *has_line* adds the verification line, before any appendices.
+    """
     layout = LetterText(letter, language)
     if letter.uploaded_pages:
         yield from layout_signature_page_head(letter)
@@ -114,14 +118,15 @@ def layout_signed_text(
         yield from text
         yield from keep_end_with_next(last, WIDTH)
         yield from map(layout.build_closing, _get_ending(layout))
-    yield from layout_signature_block(letter, language)
+    signature = layout_signature_block(letter, language)
     contact, copies = _layout_contact(letter, language), layout_cc(letter, language)
     if letter.layout < 6:
-        yield from chain(contact, copies, layout.layout_link_addresses(), signatories)
+        yield from chain(signature, contact, copies, layout.layout_link_addresses(), signatories)
         return
     notes = chain(layout.layout_enclosures(), copies)
     # A Japanese letter ends with its contact, and an English one with its enclosures and copies.
-    yield from chain(signatories, notes, contact) if language == "ja" else chain(signatories, contact, notes)
+    ending = chain(signature, signatories, *((notes, contact) if language == "ja" else (contact, notes)))
+    yield from add_verification_line(letter, language, ending) if has_line else ending
     yield from chain(layout.layout_appendices(), layout.layout_link_addresses())
 
 

@@ -29,6 +29,7 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "en": "Exhibit {number} is provided to the addressee only.",
         "ja": "証拠{number}は、宛先にのみ提供しています。",
     },
+    "omitted": {"en": "Exhibit {number} is not reproduced.", "ja": "証拠{number}は、掲載を省略します。"},
     "not_public": {
         "en": "This exhibit is omitted from the public edition.",
         "ja": "本証拠は、公開版には掲載していません。",
@@ -82,8 +83,9 @@ def _layout_exhibit(
     number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
     yield build_heading(number, letter.main_language, level=2, before=16, bookmark=number, depth=1)
     if "sha256" not in exhibit:  # The public edition has only the number.
+        key = "addressee_only" if letter.layout < 9 else "omitted"
         for language in letter.label_languages:
-            text = _LABELS["addressee_only"][language].format(number=exhibit["number"])
+            text = _LABELS[key][language].format(number=exhibit["number"])
             yield build_paragraph(text, language, after=1.0)
         return
     for language, text in letter.list_translations(exhibit.get("title")):

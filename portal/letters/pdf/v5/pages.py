@@ -61,10 +61,14 @@ class RunningHeads(PageDecorator):
         def write(y: float, left: str, right: str) -> None:
             if left:
                 sheet.draw_text(frame.left, y, left, _FONT_SIZE, style=style, colour=GREY)
-            sheet.draw_text(frame.right, y, right, _FONT_SIZE, style=style, align="right", colour=GREY)
+            if right:
+                sheet.draw_text(frame.right, y, right, _FONT_SIZE, style=style, align="right", colour=GREY)
 
+        follows_upload = letter.layout >= 9 and letter.uploaded_pages > 0
         with sheet.artifact("Pagination"):
-            if not is_first:
+            if follows_upload:
+                write(height - 52, "", letter.reference)
+            elif not is_first:
                 name = (
                     ""
                     if letter.joint_issuers
@@ -80,6 +84,9 @@ class RunningHeads(PageDecorator):
                 sheet.draw_text(frame.left, height - 70, f"{line}…" if rest else line, _FONT_SIZE, style=bold)
             edition = letter.get_edition_name([language]) if text_language else letter.edition
             number = label("page", language, page=page, pages=pages) if is_labelled else f"{page} / {pages}"
-            write(42, edition if is_labelled or not is_first else "", number)
-        if not is_first:
+            if follows_upload or (letter.layout >= 9 and pages == 1):
+                # An upload may print its own total, so only the annexes after it are numbered.
+                number = "" if text_language else str(page)
+            write(42, edition if is_labelled or not is_first or letter.layout >= 9 else "", number)
+        if not is_first and not follows_upload:
             sheet.rule(frame.left, height - 58, frame.right, weight=0.4, colour=HAIRLINE_GREY)

@@ -44,6 +44,14 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "ja": "［賛同会員の作品がここに掲載されます。］",
     },
 }
+_LAYOUT_9_LABELS: Final[Mapping[str, Mapping[str, str]]] = {
+    **_LABELS,
+    "file": {
+        "en": "The same list is attached to this PDF as a CSV file.",
+        "ja": "同じ内容の一覧（CSV形式）を本PDFに添付しています。",
+    },
+    "empty": {"en": "No work is listed by title.", "ja": "作品の題名は掲げていません。"},
+}
 
 
 def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
@@ -52,13 +60,13 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
         return
     yield OptionalPageBreak() if has_exhibits_annex(letter) or not works else PageBreak()
     yield build_annex_heading(letter, "schedule")
-    languages = letter.label_languages
+    languages, labels = letter.label_languages, _LABELS if letter.layout < 9 else _LAYOUT_9_LABELS
     if not works:
         key = (
             "empty" if letter.record["signatories"]["total"] or count_supporters(letter.record) else "pending"
         )
         for language in languages:
-            yield build_paragraph(_LABELS[key][language], language, keep=language != languages[-1])
+            yield build_paragraph(labels[key][language], language, keep=language != languages[-1])
         return
     groups = _group_by_owners(works)
     keys = ["count" if len(works) > 1 else "count_one"]
@@ -66,7 +74,7 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     keys += ["marks"] if any(work.in_published_list for work in works) else []
     has_totals = letter.record["layout"] < 8 or len({work.kind for work in works} - {""}) > 1
     for language in languages:
-        intro = ("" if language == "ja" else " ").join(_LABELS[key][language] for key in keys)
+        intro = ("" if language == "ja" else " ").join(labels[key][language] for key in keys)
         text = intro.format(
             count=format_count(len(works)),
             file=f"schedule.{letter.file_stem}.csv",
@@ -97,7 +105,7 @@ def layout_list_annex(letter: LayoutContext, works: Sequence[ScheduleRow]) -> It
     count = None if letter.draft and not works else sum(work.in_published_list for work in works)
     for language in letter.label_languages:
         day = format_date(letter, date.fromisoformat(cited["date"]), language)
-        texts = build_list_annex_text(cited, count, language, day)
+        texts = build_list_annex_text(cited, count, language, day, layout=letter.layout)
         yield build_paragraph(texts["finding"], language, keep=True)
         for key in ("source", "date", "rows"):
             yield build_small_text(texts[key], language, after=1, keep=True)

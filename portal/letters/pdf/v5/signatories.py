@@ -90,6 +90,11 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "en": "Associations are listed before companies, each {order}.",
         "ja": "掲載は、団体、会社の順とし、それぞれ{order}によります。",
     },
+    "how_supporters_signed": {
+        "en": "Supporters signed online, confirming an email address and declaring their own authority.",
+        "ja": "賛同団体は、メールアドレスの確認を経てオンラインで署名しており、"
+        "署名権限は本人の申告によります。",
+    },
     "no_category": {"en": "Other members", "ja": "その他の会員"},
     "signer": {"en": "{name}, {title}", "ja": "{title}　{name}"},
     "logo": {"en": "Logo of {name}", "ja": "{name}のロゴ"},
@@ -98,12 +103,22 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "ja": "* 電話、書面又は会議で示された承認を、当団体の事務局が記録したものです。",
     },
 }
+_ORDER_NOTES: Final = {
+    "unsorted": "（順不同）",
+    "gojuon": "（五十音順）",
+    "alphabetical": "（アルファベット順）",
+    "category": "（分類別・五十音順）",
+    "associations_first": "（団体・会社別、五十音順）",
+}
+"""From layout 9, only a Japanese text states the order, in its customary form."""
 
 _SMALL_NUMBERS: Final = ("no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
 _MAX_REPEATED: Final = 60
 """A longer list is printed only after the text in the first language."""
 _MAX_UNSPLIT_HEIGHT: Final = 200.0
 """From layout 6, a list no taller than this, in points, is not split across pages."""
+_MAX_UNSPLIT_LOGOS: Final = 12
+"""From layout 9, a list of up to this many logos is not split across pages."""
 _COMPACT_THRESHOLD: Final = 60
 """A longer list of supporters' names is set in smaller type, in three columns if that is shorter."""
 _NUMBER_WIDTH: Final = 22.0
@@ -115,6 +130,9 @@ _LOGO_BOX: Final = (112.0, 40.0)
 _LOGO_AREA: Final = 2_400.0
 """In square points. Limiting the area gives wide and square logos a similar weight."""
 _LOGO_GAP: Final = 5.0
+_SMALL_LOGO_COLUMNS: Final = 4
+_SMALL_LOGO_SCALE: Final = 0.7
+"""From layout 9, more than two rows of logos are set smaller, so that they fit under the signature."""
 
 
 @dataclass(frozen=True)
@@ -132,7 +150,7 @@ class _Line:
 
 @dataclass(frozen=True)
 class _Cell:
-    """A member's entry. Without a logo, ``wordmark`` is its name set in the logo's place."""
+    """A member's entry. Before layout 9, ``wordmark`` is its name set in the place of a missing logo."""
 
     signatory: _Signatory
     name: str
@@ -149,6 +167,7 @@ class _RowsBlock(FlowBlock):
     before: float = 0.0
     after: float = 0.0
     keep: bool = False
+    whole: bool = False
 
     def measure(self, width: float) -> list[float]:
         return [height for row in self.rows for height in row.measure(width)]
@@ -156,7 +175,7 @@ class _RowsBlock(FlowBlock):
     def least(self) -> tuple[int, int]:
         count = (
             len(self.rows)
-            if sum_lengths(self.measure(WIDTH)) <= _MAX_UNSPLIT_HEIGHT
+            if self.whole or sum_lengths(self.measure(WIDTH)) <= _MAX_UNSPLIT_HEIGHT
             else min(len(self.rows), 2)
         )
         return count, count
@@ -238,9 +257,15 @@ def _layout_supporters(letter: LayoutContext, language: str) -> Iterator[FlowBlo
     is_listed = language == letter.main_language or len(named) <= _MAX_REPEATED
     count = _format_count(letter, language, len(named), count_supporters(letter.record), is_listed=is_listed)
     title, has_list = _label("bracketed", language, text=name, note=count), is_listed and bool(named)
-    yield build_heading(title, language, level=2, before=20, after=6, keep=has_list, bookmark=title, depth=1)
+    keep = has_list or letter.layout >= 9
+    yield build_heading(title, language, level=2, before=20, after=6, keep=keep, bookmark=title, depth=1)
+    if letter.layout >= 9:
+        note = _label("how_supporters_signed", language)
+        yield build_paragraph(note, language, size=8.5, colour=GREY, justify=False, keep=has_list)
     for style, group in _group_supporters(letter, named) if has_list else ():
-        column_counts = {"logos": [3], "compact": [2, 3]}.get(style, [min(len(group), 2)])
+        column_counts = {"logos": [_count_logo_columns(letter, language)], "compact": [2, 3]}.get(
+            style, [min(len(group), 2)]
+        )
         layouts = (_build_list(letter, group, language, style, across, name) for across in column_counts)
         yield min(layouts, key=lambda block: sum_lengths(block.measure(WIDTH)))
 
@@ -269,7 +294,8 @@ def _layout_members(letter: LayoutContext, language: str) -> Iterator[FlowBlock]
         count = _format_count(letter, language, len(named), total, is_listed=is_listed)
         title = _label("bracketed", language, text=_get_list_name(letter, language), note=count)
     has_list = is_listed and bool(named)
-    yield build_heading(title, language, level=2, before=20, after=6, keep=has_list, bookmark=title, depth=1)
+    gap = 20 if letter.layout < 9 else 12
+    yield build_heading(title, language, level=2, before=gap, after=6, keep=has_list, bookmark=title, depth=1)
     if not has_list:
         return
     blocks = [*_layout_groups(letter, language)]
@@ -331,7 +357,10 @@ def _list_notes(letter: LayoutContext, language: str) -> Iterator[str]:
     rule = "unsorted" if letter.record["order"].get("unsorted") else letter.record["order"]["rule"]
     # Without Japanese names, a note on the syllabary would only puzzle the reader.
     if len(named) > 1 and (rule == "alphabetical" or any("ja" in member["names"] for member in named)):
-        yield _label(f"order_{rule}", language, order=_label("syllabary", language))
+        if letter.layout < 9:
+            yield _label(f"order_{rule}", language, order=_label("syllabary", language))
+        elif language == "ja":
+            yield _ORDER_NOTES[rule]
 
 
 def _get_style(letter: LayoutContext, named: Iterable[_Signatory]) -> str:
@@ -339,10 +368,16 @@ def _get_style(letter: LayoutContext, named: Iterable[_Signatory]) -> str:
     return "names" if style == "logos" and not any(signatory.get("logo") for signatory in named) else style
 
 
+def _count_logo_columns(letter: LayoutContext, language: str) -> int:
+    """Return the logos to a row, for members and supporters alike. Japanese names need the wider columns."""
+    count = len(_list_named(letter)) + len(list_supporters(letter.record))
+    return _SMALL_LOGO_COLUMNS if letter.layout >= 9 and count > 6 and language != "ja" else 3
+
+
 def _layout_groups(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     named, categories = _list_named(letter), letter.record.get("categories")
     style = _get_style(letter, named)
-    across = 3 if style == "logos" else 2 if len(named) > 1 else 1
+    across = _count_logo_columns(letter, language) if style == "logos" else 2 if len(named) > 1 else 1
     for category, group in groupby(named, lambda signatory: signatory["category"] if categories else None):
         if categories:
             title = (
@@ -352,6 +387,7 @@ def _layout_groups(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
             )
             yield build_heading(capitalize_first(title), language, level=3, size=9.5, colour=INK)
         block = _build_list(letter, group, language, style, across, _get_list_name(letter, language))
+        block.keep = block.whole and len(named) <= _MAX_UNSPLIT_LOGOS  # Keeps the categories together.
         yield from block.rows if letter.layout < 6 else [block]
 
 
@@ -367,7 +403,10 @@ def _build_list(
     continued = _label("bracketed", language, text=name, note=_label("continued", language))
     heading = _Line(continued, language, 11, bold=True)
     if letter.layout < 7 or style == "logos":
-        return _RowsBlock(list_rows(letter, signatories, language, style, across), heading)
+        rows = list_rows(letter, signatories, language, style, across)
+        return _RowsBlock(
+            rows, heading, whole=letter.layout >= 9 and len(rows) * across <= _MAX_UNSPLIT_LOGOS
+        )
     cells = (_build_cell(letter, signatory, language, style, WIDTH / across) for signatory in signatories)
     items = LazyNode("L")
     entries = [_build_row(letter, [cell], language, style, across, items) for cell in cells]
@@ -421,7 +460,7 @@ def _build_cell(
         # Break before the location instead of inside it, unless that takes another line.
         broken = f"{name}\n{caption.removeprefix(name).lstrip()}"
         lines = min(wrap(broken, name_language, size, bold=style == "signers"), lines, key=len)
-    if style == "logos" and not signatory.get("logo"):
+    if style == "logos" and not signatory.get("logo") and letter.layout < 9:
         lines, wordmark = [], wrap(caption, name_language, 10, bold=True, colour=INK)
     other_size, colour = (size - 1, GREY) if letter.layout < 7 else (min(size, 9.0), BLACK)
     lines += [line for text, tag in other_names for line in wrap(text, tag, other_size, colour=colour)]
@@ -442,9 +481,13 @@ def _build_row(
     letter: LayoutContext, cells: Sequence[_Cell], language: str, style: str, across: int, items: LazyNode
 ) -> DrawingBlock:
     has_logos, width = style == "logos", WIDTH / across
-    pad = {"names": 2.0, "signers": 5.0, "logos": 7.0, "compact": 0.8}[style]
-    box_height = max(_LOGO_BOX[1], *(_measure(cell.wordmark) for cell in cells)) if has_logos else 0.0
-    logo_space = box_height + _LOGO_GAP if has_logos else 0.0
+    is_small = letter.layout >= 9 and across == _SMALL_LOGO_COLUMNS
+    scale = _SMALL_LOGO_SCALE if is_small else 1.0
+    pad = {"names": 2.0, "signers": 5.0, "logos": 3.0 if is_small else 7.0, "compact": 0.8}[style]
+    box_height = max(_LOGO_BOX[1] * scale, *(_measure(cell.wordmark) for cell in cells)) if has_logos else 0.0
+    logo_space = box_height + (1.0 if is_small else _LOGO_GAP) if has_logos else 0.0
+    if letter.layout >= 9 and not any(cell.signatory.get("logo") for cell in cells):
+        logo_space = 0.0
     height = logo_space + max(_measure(cell.lines) for cell in cells) + 2 * pad
 
     def paint(canvas: PdfCanvas, x: float, top: float) -> None:
@@ -459,7 +502,7 @@ def _build_row(
             body = item.add("LBody")
             anchor, align = (left + width / 2, "centre") if has_logos else (left + _NUMBER_WIDTH, "left")
             if has_logos and (logo := cell.signatory.get("logo")):
-                logo_width, logo_height = _fit_logo(logo)
+                logo_width, logo_height = (length * scale for length in _fit_logo(logo))
                 alt_text = _label("logo", language, name=cell.name)
                 with canvas.marked(body.add("Figure", language=language, alternative=alt_text)):
                     bottom = top - pad - (box_height + logo_height) / 2

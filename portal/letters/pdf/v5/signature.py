@@ -142,7 +142,7 @@ def _build_row(
     ]
     heading_height = _LEADING * max(map(len, headings), default=0)
     # A draft leaves room for the date, so that its pages break where the letter's will.
-    line_count = max(map(len, captions), default=0) + bool(letter.draft)
+    line_count = max(map(len, captions), default=0) + bool(letter.draft and _is_dated(letter))
     height = heading_height + max(_SIGNING_HEIGHT + _LEADING * line_count, SEAL_SIZE) + 4
 
     def write(canvas: PdfCanvas, texts: Sequence[str], x: float, top: float, family: FontFamily) -> None:
@@ -167,15 +167,22 @@ def _build_row(
     return DrawingBlock(height, paint, before=8.0 if heading_height else 0.0, after=6, text=longest)
 
 
+def _is_dated(letter: LayoutContext) -> bool:
+    return letter.layout < 9 or letter.record.get("presentation", {}).get("signatories") == "signers"
+
+
 def _list_caption_lines(letter: LayoutContext, language: str, officer: Officer) -> list[str]:
-    """Return the lines under a signature: the name, the title and, unless it is a draft, the date."""
+    """Return the lines under a signature: the name, the title and, unless it is a draft, the date.
+
+    From layout 9, a signature is dated only if the members' are.
+    """
     name, title = (str(letter.get_localized(officer.get(key), language) or "") for key in ("names", "title"))
     name = format_person_name(letter, name, language)
     style, texts = get_serif_family(language), [name, title]
     if language == "ja":
         line = "\u3000".join(filter(None, (title, name)))
         texts = [line] if style.width(line) * SIZE / 1000 <= _COLUMN_WIDTH else [title, name]
-    if not letter.draft and officer.keys() & {"at", "date"}:
+    if not letter.draft and _is_dated(letter) and officer.keys() & {"at", "date"}:
         day = (
             to_local_time(letter, officer["at"]).date()
             if "at" in officer

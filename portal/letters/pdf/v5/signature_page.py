@@ -28,9 +28,16 @@ _LABELS: Final = {
 
 
 def layout_signature_page_head(letter: LayoutContext) -> Iterator[FlowBlock]:
-    """Yield the heading, subject, reference and date. The uploaded pages have their own number and date."""
+    """Yield the heading, subject, reference and date. The uploaded pages have their own number and date.
+
+    From layout 9, only a copy for internal approval has them.
+    """
     language, pages = letter.label_languages[0], letter.uploaded_pages
     labels = {key: texts[language] for key, texts in _LABELS.items()}
+    if letter.layout >= 9 and not letter.is_for_approval:
+        # This clears the running reference, and gives the lists' bookmarks a parent.
+        yield DrawingBlock(18.0, lambda canvas, _x, top: canvas.bookmark(labels["title"], top))
+        return
     yield build_heading(labels["title"], language, bookmark=labels["title"], after=12)
     for key, value, value_language in (
         ("subject", letter.record["subject"][letter.main_language], letter.main_language),

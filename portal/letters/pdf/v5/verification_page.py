@@ -1,4 +1,4 @@
-"""Lay out the last page: the members' authority, what the seal shows, and how to verify the letter."""
+"""Lay out the last page of layouts 5 to 8: the members' authority, the seal and how to verify the letter."""
 
 from __future__ import annotations
 
@@ -216,14 +216,16 @@ def _build_title(letter: LayoutContext, key: str) -> TextBlock:
     return build_heading(title, language, bookmark=_label(key, language), narrow=_QR_MARGIN)
 
 
+def describe_draft(letter: LayoutContext, made_at: str, language: str) -> str:
+    """Return the notice that a draft is unsealed and may still change. *language* is "en" or "ja"."""
+    works_key = "draft_works" if letter.has_schedule else None
+    return _join_sentences(language, "draft_made", works_key, at=_format_time(letter, made_at, language))
+
+
 def _layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlock]:
     yield _build_title(letter, "draft_title")
     for language in letter.label_languages:
-        at, works_key = (
-            _format_time(letter, made_at, language),
-            "draft_works" if letter.has_schedule else None,
-        )
-        yield build_paragraph(_join_sentences(language, "draft_made", works_key, at=at), language, size=9.5)
+        yield build_paragraph(describe_draft(letter, made_at, language), language, size=9.5)
         yield build_paragraph(
             _label("draft_issue", language, document=letter.noun), language, size=9.5, after=14
         )
@@ -263,21 +265,25 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
     yield _join_sentences(language, *(prefix + key for key in keys if key), document=letter.noun), 0
     if mandate:
         yield _label("quoted", language, text=mandate), 16
-    is_self_made = seal.get("self_made")
-    seal_keys = (
-        "seal",
-        "self_made" if is_self_made else None,
-        "time" if seal.get("timestamped") else "no_time",
-        "limits_works" if letter.has_schedule else "limits",
-    )
-    association = letter.get_localized(record["association"]["names"], language)
-    # A name such as "…, Inc." supplies the sentence's period.
-    name = association.removesuffix(".") if language == "en" else association
-    yield _join_sentences(language, *seal_keys, association=name, document=letter.noun), 0
-    check_keys = ("check", "check_reader", "check_self_made" if is_self_made else None)
+    yield describe_seal(letter, language, "time" if seal.get("timestamped") else "no_time"), 0
+    check_keys = ("check", "check_reader", "check_self_made" if seal.get("self_made") else None)
     yield _join_sentences(language, *check_keys, document=letter.noun), 0
     if pdf := record.get("pdf"):
         yield _label("check_pdf", language, size=pdf["size"]), 0
+
+
+def describe_seal(letter: LayoutContext, language: str, time_key: str | None = None) -> str:
+    """Return what the seal shows and what it does not. *time_key* adds the sentence on its timestamp."""
+    seal_keys = (
+        "seal",
+        "self_made" if letter.record["seal"].get("self_made") else None,
+        time_key,
+        "limits_works" if letter.has_schedule else "limits",
+    )
+    association = letter.get_localized(letter.record["association"]["names"], language)
+    # A name such as "…, Inc." supplies the sentence's period.
+    name = association.removesuffix(".") if language == "en" else association
+    return _join_sentences(language, *seal_keys, association=name, document=letter.noun)
 
 
 def _describe_certificate(letter: LayoutContext, language: str) -> str:
