@@ -2,12 +2,16 @@
 
 import io
 import random
+from datetime import UTC, datetime
 
 import pikepdf
 import pytest
-from pikepdf import Dictionary, Name
+from pikepdf import AnnotationFlag, Dictionary, Name
 from PIL import Image
 
+from portal.lib.pdf.append import append_pages
+from portal.lib.pdf.canvas import PdfCanvas
+from portal.lib.pdf.metadata import PdfMetadata
 from portal.lib.pdf.uploads import cleaning, service
 from portal.lib.pdf.uploads.service import UnusablePdfError, clean_pdf, render_pages
 from tests.support.pdf_files import build_pdf, make_pdf, save_pdf
@@ -136,6 +140,49 @@ def test_uncovered_word_and_unapplied_redaction_are_reported():
     annotate(pdf, 2, Name.Redact)
 
     assert clean_pdf(save_pdf(pdf)).changed_pages == (2, 3)
+
+
+def test_drawings_that_print_are_flattened_and_comments_are_removed():
+    pdf = build_pdf("", "", "", "Our cost", "", "")
+
+    def draw(index, subtype, content, **entries):
+        appearance = Dictionary(N=make_form(pdf, content))
+        return annotate(pdf, index, subtype, AP=appearance, T="SECRET author", **entries)
+
+    for index, subtype in enumerate((Name.Stamp, Name.Ink, Name.FreeText)):
+        draw(index, subtype, show("Aoba Books"), Contents="SECRET note")
+    draw(3, Name.Stamp, "0 0 200 20 re f", rect=(70, 765, 270, 785))
+    for flags in (
+        0,
+        AnnotationFlag.print | AnnotationFlag.hidden,
+        AnnotationFlag.print | AnnotationFlag.no_view,
+    ):
+        draw(4, Name.Stamp, show("SECRET stamp")).F = int(flags)
+    draw(4, Name.FreeText, show("SECRET callout"), IT=Name.FreeTextCallout)
+    draw(4, Name.FreeText, show("SECRET callout"), CL=[0, 0, 9, 9])
+    draw(4, Name.Ink, show("SECRET highlight"), IT=Name.InkHighlight)
+    annotate(pdf, 5, Name.FreeText, Contents="SECRET without an appearance")
+
+    cleaned = clean_pdf(save_pdf(pdf))
+
+    assert cleaned.texts[:3] == (("Aoba Books",),) * 3
+    assert (cleaned.hidden_text, cleaned.changed_pages) == (((4, "Our cost"),), (5, 6))
+    assert b"SECRET" not in decompress(cleaned.data)
+
+
+@pytest.mark.parametrize("is_tagged", [True, False])
+def test_appended_pages_are_tagged_after_tags_without_a_parent_tree(is_tagged):
+    pdf = build_pdf("Dear Sir")
+    pdf.pages[0].StructParents = 7
+    pdf.Root.StructTreeRoot = pdf.make_indirect(Dictionary(K=[Dictionary(S=Name.P)] if is_tagged else []))
+    canvas = PdfCanvas(PdfMetadata("", "", "en", datetime(2026, 1, 1, tzinfo=UTC)))
+    canvas.next_page()
+
+    result = pikepdf.open(io.BytesIO(append_pages(cleaning.clean_document(pdf), canvas.finish())))
+
+    assert [tag.S for tag in result.Root.StructTreeRoot.K] == (["/P", "/Document"] if is_tagged else [])
+    if is_tagged:
+        assert min(pikepdf.NumberTree(result.Root.StructTreeRoot.ParentTree)) > 7
 
 
 @pytest.mark.parametrize("need_appearances", [True, False])

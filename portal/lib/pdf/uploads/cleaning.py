@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 from urllib.parse import unquote
 
-from pikepdf import Array, Dictionary, Name, NameTree, ObjectStreamMode, Stream, String
+from pikepdf import AnnotationFlag, Array, Dictionary, Name, NameTree, ObjectStreamMode, Stream, String
 
 from portal.lib.pdf.uploads.layers import as_list, is_visible, resolve_layers
 
@@ -31,6 +31,8 @@ _PRIVATE_KEYS: Final = {"/Metadata", "/PieceInfo", "/LastModified", "/AF", "/EF"
 """Entries that are removed from the objects without an allowlist, such as fonts and tags."""
 _NAME_MAPS: Final = {"/Font", "/XObject", "/ExtGState", "/ColorSpace", "/Pattern", "/Shading", "/CharProcs"}
 """Dictionaries whose keys the file chooses."""
+_DRAWINGS: Final = ("/Stamp", "/Ink", "/FreeText")
+"""The annotations with which viewers add a signature or a date."""
 _ORDINARY_URL: Final = re.compile(rb"https?://|mailto:|tel:|www\.", re.IGNORECASE)
 _JPEG_METADATA: Final = {0xE1, *range(0xE3, 0xEE), 0xEF, 0xFE}
 """Comments, and application segments other than those that define colours (JFIF, ICC and Adobe)."""
@@ -45,7 +47,8 @@ def find_undrawn_comments(pdf: Any) -> set[int]:
     return {
         number
         for number, page in enumerate(pdf.pages, 1)
-        if _list_annotations(pdf, page, "/Redact", "/FreeText", "/Line", "/Polygon", "/PolyLine")
+        for mark in _list_annotations(pdf, page, "/Redact", "/FreeText", "/Line", "/Polygon", "/PolyLine")
+        if not _is_page_content(mark)
     }
 
 
@@ -67,6 +70,7 @@ def clean_document(pdf: Any) -> bytes:
     _restrict(pdf.trailer, "trailer")
     pdf.trailer.Size = 0  # qpdf corrects this entry, but does not add it if a damaged file lacks it.
     _clean_objects(pdf, {item.objgen for page in pages for item in (page, *page.Annots)})
+    _add_parent_tree(pdf)
     output = io.BytesIO()
     pdf.save(
         output, object_stream_mode=ObjectStreamMode.disable, deterministic_id=True, fix_metadata_version=False
@@ -98,11 +102,25 @@ def _list_annotations(pdf: Any, page: Any, *subtypes: str) -> list[Any]:
     return [item for item in items if item.get("/Subtype") in subtypes and is_visible(pdf, item.get("/OC"))]
 
 
+def _is_page_content(annotation: Any) -> bool:
+    """Return True for a link or field, and for a stamp, ink or typed text that prints and is no comment."""
+    flags = annotation.get("/F")
+    return annotation.Subtype in ("/Link", "/Widget") or (
+        annotation.Subtype in _DRAWINGS
+        and "/AP" in annotation
+        and isinstance(flags, int)
+        and bool(flags & AnnotationFlag.print)
+        and annotation.get("/IT") not in ("/FreeTextCallout", "/InkHighlight")
+        and "/CL" not in annotation  # A callout's line.
+    )
+
+
 def _flatten_annotations(pdf: Any) -> None:
-    """Draw fields, signatures and links into the pages as a screen shows them, and keep only the links."""
+    """Draw fields, drawings and links into the pages as a screen shows them, and keep only the links."""
     links = [_list_annotations(pdf, page, "/Link") for page in pdf.pages]
     for page in pdf.pages:
-        page.Annots = _list_annotations(pdf, page, "/Link", "/Widget")
+        annotations = _list_annotations(pdf, page, "/Link", "/Widget", *_DRAWINGS)
+        page.Annots = list(filter(_is_page_content, annotations))
     if isinstance(pdf.Root.get("/AcroForm"), Dictionary):
         pdf.Root.AcroForm.NeedAppearances = False
     pdf.flatten_annotations("screen")
@@ -154,6 +172,19 @@ def _clean_objects(pdf: Any, kept: set[tuple[int, int]]) -> None:
         elif key not in _NAME_MAPS or isinstance(node, Stream):
             for private in _PRIVATE_KEYS.intersection(node.keys()):
                 del node[private]
+
+
+def _add_parent_tree(pdf: Any) -> None:
+    """Give tags a parent tree if they have none, as in files from Apple Pages.
+
+    `append_pages`, whose output is frozen, tags its pages only if that tree has an entry. It numbers them
+    after the last entry, so this adds an empty one under a key above all those in use.
+    """
+    root = pdf.Root.get("/StructTreeRoot")
+    if isinstance(root, Dictionary) and as_list(root.get("/K")) and "/ParentTree" not in root:
+        keys = (node.get("/StructParents", node.get("/StructParent")) for _, node in _walk(pdf.Root.Pages))
+        last = max((key for key in keys if isinstance(key, int)), default=-1)
+        root.ParentTree = Dictionary(Nums=[last + 1, []])
 
 
 def _strip_jpeg_metadata(pdf: Any, image: Any) -> None:
