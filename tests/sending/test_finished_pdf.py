@@ -6,6 +6,7 @@ import re
 from dataclasses import replace
 
 import pytest
+from flask import get_template_attribute
 
 from portal import db
 from portal.core.errors import Conflict, NotFound, ValidationError
@@ -13,6 +14,7 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
 from portal.drafting.finished_pdf import build_pdf_document, list_pdf_notices
+from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports import reader
 from portal.drafting.models import RevisionKind
 from portal.drafting.readiness.service import check_working_copy
@@ -77,7 +79,7 @@ def test_changed_pages_need_confirmation_and_original_is_then_deleted(user, offi
     pictures = [user.client.get(url) for url in (original, cleaned)]
     assert {picture.mimetype for picture in pictures} == {"image/webp"}
     assert pictures[0].data != pictures[1].data
-    assert "To keep a stamp" in user.page
+    assert "To keep something" in user.page
     assert user.fields["pdf_language"] == "fr"
     assert "confirm the changes" in user.submit(422, subject="Fees", pdf_language="en").page
     assert office.column("SELECT file FROM uploaded_pdf") == []
@@ -106,8 +108,36 @@ def test_hidden_text_is_quoted_and_needs_confirmation(user, monkeypatch):
     assert user.submit(confirm_changes="y").read_letter()[1].strip() == "# Fees"
 
 
-def test_comparison_ignores_page_breaks():
-    old = (("Wait 30 days.", "Keep the fees. They are"), ("fair.", "料金の維持を求めます。"))
+@pytest.mark.parametrize(
+    ("paragraph", "subject"),
+    [
+        ("Re: Fees, Docket 12 Dear Administrator Lee:", "Fees, Docket 12"),
+        ("Re: Fees To Whom It May Concern: " + "We object. " * 50, "Fees"),
+        ("Re: Fees are too dear in Dearborn", "Fees are too dear in Dearborn"),
+        ("1 Quay Street Re: In Re: Fees", "In Re: Fees"),
+        ("件名：料金について拝啓時下ますます", "料金について"),
+    ],
+    ids=["dear", "with the body", "no salutation", "after the address", "japanese"],
+)
+def test_suggested_subject_ends_before_the_salutation(monkeypatch, paragraph, subject):
+    monkeypatch.setattr(reader, "clean_pdf", lambda data: CleanedPdf(data, ((paragraph,),)))
+    imported = reader.import_file(b"%PDF", "letter.pdf")
+    assert NewLetterForm.detect_values(None, imported) == {"subject": subject}
+
+
+def test_only_staff_are_shown_unprinted_text(app):
+    cleaned = CleanedPdf(b"", (("ⓘ Printed note", "Keep the fees.", "ⓘ logo.jpg"),))
+    document = build_pdf_document(cleaned, "Fees", "en")
+    with app.test_request_context():
+        render = get_template_attribute("drafting/pdf_pages.html", "extracted_text")
+        assert "logo.jpg" in render(document, to_check=True)
+        for page in (render(document), render(document.as_json())):
+            assert "Printed note" in page
+            assert "logo.jpg" not in page
+
+
+def test_comparison_ignores_page_breaks_and_unprinted_text():
+    old = (("Wait 30 days.", "Keep the fees. They are"), ("fair.", "料金の維持を求めます。", "ⓘ Logo"))
     new = (("Wait 60 days.",), ("Keep the fees.", "They are fair.", "料金の維"), ("持を求めます。",))
     rows = compare_documents(
         *(build_pdf_document(CleanedPdf(b"", t), "Fees", "en") for t in (old, new)), "en"
@@ -215,6 +245,14 @@ def test_copy_for_another_recipient_keeps_the_pdf(office, files):
         ("Yours sincerely,|Sam Lee President and CEO Harbour Association, Inc.|cc: Delta Ltd", False),
         ("Yours sincerely,|Harbour Association|ⓘ Logo: HA, Inc.", False),
         ("敬具|一般社団法人港湾協会会長山田太郎", False),
+        ("Sincerely,|Harbour Association of Erewhon, Inc.", False),
+        ("Our Members|Acme Ltd, Delta Ltd, Kumo Ltd, Phare Ltd, Tide Institute", False),
+        ("We endorse this plan.|It was drawn up last year by Acme Ltd and Delta Ltd.", False),
+        ("Respectfully, we do not agree with Acme Ltd or Delta Ltd.", False),
+        ("The following organisations endorse this submission:|1. Acme Ltd|2. Tide Institute", True),
+        ("Submission endorsed by: Acme Ltd, Tide Institute", True),
+        ("Additional Signatories Acme Ltd Tide Institute", True),
+        ("Thank you,|Acme Ltd|Tide Institute", True),
         ("Yours sincerely,|Acme, Inc. Delta Ltd", True),
         ("以上|株式会社青空|デルタ株式会社", True),
         ("以上|株式会社青空|株式会社デルタ", True),

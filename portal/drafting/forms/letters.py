@@ -23,7 +23,7 @@ from portal.drafting import search
 from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.forms.imports import ImportForm, get_upload_store
 from portal.drafting.forms.rich_text import RichTextField
-from portal.drafting.imports.conventions import SUBJECT_LABEL
+from portal.drafting.imports.conventions import SUBJECT_BOUNDARY, SUBJECT_LABEL
 from portal.drafting.imports.languages import DETECTED_LANGUAGES
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.parts import Part
@@ -210,8 +210,9 @@ class NewLetterForm(LetterFileForm):
     def detect_values(self, imported: ImportedLetter) -> dict[str, str]:
         """Return the letter's subject. That of a PDF is only suggested here, where the user checks it."""
         for paragraph in imported.pdf.texts[0] if imported.pdf else ():
-            if (label := SUBJECT_LABEL.match(paragraph)) and len(paragraph) <= MAX_SUBJECT:
-                return {"subject": paragraph[label.end() :]}
+            for line in SUBJECT_BOUNDARY.split(paragraph):
+                if (label := SUBJECT_LABEL.match(line)) and len(line) <= MAX_SUBJECT:
+                    return {"subject": line[label.end() :]}
         return {"subject": next(iter(imported.texts.values())).subject}
 
     @property

@@ -64,6 +64,11 @@ SUBJECT_LABEL: Final = _compile(
     r"\s*[:：]\s*"
 )
 """The group ``printed`` matches the labels that the PDF adds itself."""
+SUBJECT_BOUNDARY: Final = re.compile(
+    r" (?:(?:Dear|DEAR) (?!Colleague Letter)|(?i:to whom it may concern|ladies and gentlemen)|Sehr geehrte"
+    r"|(?:Sirs?|Madame?|Monsieur)[,:])|拝啓|謹啓|前略|(?<!:)(?<!\bI[Nn]) (?=(?:R[Ee]|Subject): )"
+)
+"""The start of a salutation or a subject line, where a PDF's extracted text has joined several lines."""
 AMBIGUOUS_SUBJECT_LABEL: Final = _compile(r"(?P<printed>ref\.?)\s*:\s*(?=\S)")
 """Usually introduces a reference, but in Latin America a subject."""
 _PURPOSE: Final = r"to (?!(?:the|all|our|whom|members|h(?:is|er))\b)(?-i:[a-z])"

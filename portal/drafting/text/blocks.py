@@ -13,6 +13,7 @@ from typing import ClassVar, Final
 
 from portal.drafting.text.document import MAX_HEADING_LEVEL, MAX_LIST_LEVEL, Block, BlockKind, Section
 from portal.drafting.text.lists import BULLET, DECIMAL, can_number
+from portal.lib.pdf.uploads.service import UNPRINTED_MARK
 
 OPENING_ID: Final = "text"
 """The id of the section that precedes the first heading."""
@@ -102,6 +103,14 @@ def split_head(sections: Sequence[Section]) -> tuple[list[Block], list[Section]]
     if not head:
         return [], list(sections)
     return head, [replace(sections[0], blocks=sections[0].blocks[len(head) :]), *sections[1:]]
+
+
+def split_unprinted(pages: Sequence[Section]) -> tuple[Sequence[Section], str]:
+    """Split a finished PDF's text into its pages and the descriptions that are stored only to be searched."""
+    blocks = pages[-1].blocks if pages else ()
+    if not (blocks and blocks[-1].text.startswith(UNPRINTED_MARK)):
+        return pages, ""
+    return [*pages[:-1], replace(pages[-1], blocks=blocks[:-1])], blocks[-1].text.removeprefix(UNPRINTED_MARK)
 
 
 def split_at_signature(sections: Sequence[Section]) -> tuple[list[Section], list[Section]]:

@@ -17,7 +17,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.text.alignment import PassageLocation, find_unmoved, match_blocks
-from portal.drafting.text.blocks import group_rows
+from portal.drafting.text.blocks import group_rows, split_unprinted
 from portal.drafting.text.diff import (
     BOLD,
     ITALIC,
@@ -246,11 +246,9 @@ class _Side:
         self.has_language = language in document.languages
         self.language = language
         self.subject: StyledRuns = ((document.subject[language], False),) if self.has_language else ()
-        self.sections: Mapping[str, Section] = (
-            {section.id: _join_rows(section) for section in document.sections[language]}
-            if self.has_language
-            else {}
-        )
+        sections = document.sections[language] if self.has_language else ()
+        shown = split_unprinted(sections)[0] if document.pdf else sections
+        self.sections: Mapping[str, Section] = {section.id: _join_rows(section) for section in shown}
         self.numbers = {(section_id, ""): number for number, section_id in enumerate(self.sections, 1)}
         for section in self.sections.values():
             non_demands = (block for block in section.blocks if block.kind is not BlockKind.demand)

@@ -5,7 +5,13 @@ from flask import Blueprint
 from portal import db
 from portal.campaigns.signing_rounds import is_numbered
 from portal.drafting.composition.composer import format_deadline
-from portal.drafting.text.blocks import nest_blocks, split_at_coalition, split_at_signature, split_head
+from portal.drafting.text.blocks import (
+    nest_blocks,
+    split_at_coalition,
+    split_at_signature,
+    split_head,
+    split_unprinted,
+)
 from portal.drafting.text.document import section_from_json
 from portal.drafting.text.inline import parse_inline, to_plain_text
 from portal.drafting.text.lists import format_label
@@ -22,6 +28,7 @@ bp.add_app_template_filter(section_from_json, "as_section")
 bp.add_app_template_filter(split_at_coalition, "split_at_coalition")
 bp.add_app_template_filter(split_at_signature, "split_at_signature")
 bp.add_app_template_filter(split_head, "split_head")
+bp.add_app_template_filter(split_unprinted, "split_unprinted")
 bp.add_app_template_filter(format_label, "list_label")
 bp.add_app_template_filter(format_deadline, "due_in_words")
 bp.add_app_template_filter(number_text, "number_text")
