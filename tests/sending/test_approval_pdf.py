@@ -9,10 +9,14 @@ from PIL import Image
 
 from portal import db
 from portal.core.i18n.dates import DateStyle
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.evidence import service as evidence
 from portal.letters.issuance import approval
-from tests.lib.pdf.poppler import extract_pdf_text
+from portal.letters.pdf.approval import ApprovalDetails
+from portal.letters.pdf.letter import render_text_pdf
+from tests.letters.pdf.form_records import RECORD
+from tests.lib.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.sending.link_visitor import YAMADA, Visitor, circulate, execute, letter  # noqa: F401 - a fixture
 from tests.signoffs.requests.helpers import configure
 
@@ -103,3 +107,11 @@ def test_company_that_has_left_gets_no_confidential_exhibit(app, case):
     reader = replace(case.staff, member_id=member_id, roles=frozenset({Role.signatory}))
     details = db.read(approval.build_approval_details, reader, view, DateStyle())
     assert ["picture" in exhibit for exhibit in details.exhibits] == [True, False]
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_pdf_opens_with_the_approval_sheet_and_the_text_in_the_readers_language(language):
+    details = ApprovalDetails(language, [(msg("Letter"), "Harbour fees")], [], msg("Title"), [])
+    sheet, text, *_ = map(strip_whitespace, extract_pdf_pages(render_text_pdf(RECORD, (), details), "-raw"))
+    assert "Harbourfees" in sheet
+    assert strip_whitespace(RECORD["subject"][language]) in text

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from portal.core.i18n.messages import LazyMessage, msg
@@ -32,15 +33,21 @@ class ApprovalDetails:
     works: Sequence[tuple[str, str, str]]
 
 
-def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator[FlowBlock | PageBreak]:
-    """Yield the letter, its annexes with only the reader's works in the schedule, and a page of terms."""
+def layout_approval_sheet(details: ApprovalDetails) -> Iterator[FlowBlock]:
+    """Yield the sheet that opens the PDF: what the company is asked to approve, and by when."""
     language = details.language
+    yield build_heading(_make_printable(msg("For internal approval"), language), language)
+    for heading, text in details.terms:
+        yield build_heading(_make_printable(heading, language), language, level=2, before=6)
+        yield build_paragraph(_make_printable(text, language), language, size=9.5)
 
-    def clean(text: LazyMessage | str) -> str:
-        return replace_missing_glyphs(text if isinstance(text, str) else text.render(language), language)
 
+def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator[FlowBlock | PageBreak]:
+    """Yield the letter, first in the reader's language, and its annexes with only the reader's works."""
+    language = details.language
+    clean = partial(_make_printable, language=language)
     letter = replace(letter, is_for_approval=True)
-    yield from layout_texts(letter)
+    yield from layout_texts(letter, first=language)
     yield from layout_exhibits(letter, ())
     if letter.has_schedule:
         yield PageBreak()
@@ -56,8 +63,7 @@ def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator
             ),
         )
     yield from layout_list_annex(letter, ())
-    yield PageBreak()
-    yield build_heading(clean(msg("For internal approval")), language)
-    for heading, text in details.terms:
-        yield build_heading(clean(heading), language, level=2, before=6)
-        yield build_paragraph(clean(text), language, size=9.5)
+
+
+def _make_printable(text: LazyMessage | str, language: str) -> str:
+    return replace_missing_glyphs(text if isinstance(text, str) else text.render(language), language)

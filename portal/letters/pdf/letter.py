@@ -13,7 +13,7 @@ from typing import Any
 from portal.core.digest import canonical_json, digest_bytes
 from portal.core.i18n.messages import msg
 from portal.core.layouts import is_short_supplement
-from portal.letters.pdf.approval import ApprovalDetails, layout_approval
+from portal.letters.pdf.approval import ApprovalDetails, layout_approval, layout_approval_sheet
 from portal.letters.pdf.labels import label
 from portal.letters.pdf.page_template import LayoutContext, PageDecorator, build_heading, build_paragraph
 from portal.letters.pdf.v3.annexes import layout_exhibits, layout_schedule
@@ -106,8 +106,10 @@ def render_text_pdf(
         blocks = layout_approval(letter, details) if details else assembly.layout_texts(letter)
         pages = paginate_balanced(blocks, letter.frame)
         canvas = PdfCanvas(_build_metadata(letter), letter.size)
+        sheet = paginate_blocks(layout_approval_sheet(details), letter.frame) if details else []
+        draw_pages(canvas, sheet, letter.frame, _StampOnly(letter))
         draw_pages(canvas, pages, letter.frame, RunningHeads(letter, pages))
-        return _finish(letter, canvas, get_file)
+        return _finish(letter, canvas, get_file, with_cover=not sheet, front_pages=len(sheet))
 
 
 def _finish(
@@ -116,6 +118,7 @@ def _finish(
     get_file: Callable[[str], bytes] | None,
     *,
     with_cover: bool = True,
+    front_pages: int = 0,
 ) -> bytes:
     """Return the canvas's PDF, appended to the letter's finished PDF if it has one."""
     if not letter.uploaded_pages:
@@ -125,7 +128,7 @@ def _finish(
         raise ValueError(f"the approved PDF {digest} is missing")
     if has_cover := with_cover and bool(letter.draft):
         _draw_draft_cover(letter, canvas)
-    return append_pages(approved, canvas.finish(), has_cover=has_cover)
+    return append_pages(approved, canvas.finish(), has_cover=has_cover, front_pages=front_pages)
 
 
 def _draw_draft_cover(letter: LayoutContext, canvas: PdfCanvas) -> None:

@@ -79,16 +79,16 @@ class _File:
         return stack[0][0], position
 
 
-def append_pages(original: bytes, addition: bytes, *, has_cover: bool = False) -> bytes:
+def append_pages(original: bytes, addition: bytes, *, has_cover: bool = False, front_pages: int = 0) -> bytes:
     """Return *original*, unchanged, followed by an update with the pages and attachments of *addition*.
 
     No page of *original* is rewritten. The XMP packet and output intent of *addition* are left out, because
     they would claim PDF/A and PDF/UA for the whole file. With *has_cover*, the last page of *addition* is
-    shown before those of *original*.
+    shown before those of *original*. So are its first *front_pages* pages.
     """
     base, extra = _File(original), _File(addition)
     tree, pages = _resolve(base.catalog[b"/Pages"]), _resolve(extra.catalog[b"/Pages"])[b"/Kids"]
-    tree[b"/Kids"] = [*_resolve(tree[b"/Kids"]), *pages]
+    tree[b"/Kids"] = [*pages[:front_pages], *_resolve(tree[b"/Kids"]), *pages[front_pages:]]
     if has_cover:
         tree[b"/Kids"].insert(0, tree[b"/Kids"].pop())
     tree[b"/Count"] = b"%d" % len(tree[b"/Kids"])

@@ -37,8 +37,8 @@ def test_previews_supplement_and_receipt_use_the_approved_file(site, tmp_path):
     assert f"revision-{number}.pdf" in response.headers["Content-Disposition"]
     approval = response.data
     assert f"Revision:{number}" in read_pages(approval)[2]
-    assert "社名の掲載" in read_pages(approval)[-1]
-    assert "字句修正" not in read_pages(approval)[-1]
+    assert "社名の掲載" in read_pages(approval)[0]
+    assert "字句修正" not in read_pages(approval)[0]
     note = db.read(build_draft, staff, issue_id=issued.issue.id, house=house).note
     assert f"verification number is {issued.issue.reference}" in note
     assert "dated" not in note
@@ -54,8 +54,8 @@ def test_previews_supplement_and_receipt_use_the_approved_file(site, tmp_path):
     for data in (approval, draft, supplement):
         assert data.startswith(house.files.get(digest))
         assert "".join(read_pages(data)).count("Lowerthefee.") == 1
-    for data in (approval, draft):
-        assert "Draftcopy" in read_pages(data)[0]
+    assert "DRAFT" in read_pages(approval)[0]
+    assert "Draftcopy" in read_pages(draft)[0]
     assert f"Supplementtotheletter{issued.issue.reference},registeredon" in read_pages(supplement)[1]
     assert f"Verificationno.:{issue.reference}Registeredon:" in read_pages(supplement)[1]
     (tmp_path / "supplement.pdf").write_bytes(supplement)

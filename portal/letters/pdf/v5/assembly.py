@@ -30,9 +30,9 @@ def layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterat
         yield from layout_verification_page(letter)
 
 
-def layout_texts(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
-    """Yield the text in each language and the place of the signatories, for a preview."""
-    return _layout_signed_texts(letter, letter.languages)
+def layout_texts(letter: LayoutContext, *, first: str = "") -> Iterator[FlowBlock | PageBreak]:
+    """Yield a preview's text in each language, starting with *first*, and the place of the signatories."""
+    return _layout_signed_texts(letter, sorted(letter.languages, key=lambda tag: tag != first))
 
 
 def _layout_signed_texts(
