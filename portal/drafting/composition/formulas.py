@@ -6,7 +6,10 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
+from portal.core.i18n.messages import get_localized_text
+from portal.core.i18n.salutations import detect_name_language
 from portal.drafting.composition.brief import Brief, Tone
+from portal.drafting.text.inline import escape_inline
 
 MAX_SUMMARIZED_DEMANDS: Final = 2
 
@@ -33,14 +36,24 @@ def get_salutation(brief: Brief, language: str) -> str:
     if language == "ja":
         is_warning = brief.tone is Tone.warning
         return "前略" if is_warning else "拝啓　時下ますますご清栄のこととお慶び申し上げます。"
-    return "Dear Sir or Madam:" if brief.is_american else "Dear Sir or Madam,"
+    name = escape_inline(_find_recipient_name(brief)) or "Sir or Madam"
+    return f"Dear {name}:" if brief.is_american else f"Dear {name},"
 
 
 def get_closing(brief: Brief, language: str) -> str:
     """Return the closing that matches the salutation."""
     if language == "ja":
         return "草々" if brief.tone is Tone.warning else "敬具"
-    return "Sincerely," if brief.is_american else "Yours faithfully,"
+    if brief.is_american:
+        return "Sincerely,"
+    return "Yours sincerely," if _find_recipient_name(brief) else "Yours faithfully,"
+
+
+def _find_recipient_name(brief: Brief) -> str:
+    """Return the person's name without any job title after it, or "" if there is none in Latin script."""
+    person: str = get_localized_text(brief.addressee.person, "en")
+    name = re.split(r"[,(]| [-–—/] ", person)[0].strip()
+    return name if detect_name_language(name) == "en" else ""
 
 
 def summarize_demands(brief: Brief, language: str) -> str:

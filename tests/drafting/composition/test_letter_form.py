@@ -24,6 +24,10 @@ def compose(annexes=None, clauses=None, **changes):
     return compose_draft(replace(BRIEF, **changes), NAMES, clauses, on=DAY, annexes=annexes)
 
 
+def address_to(person):
+    return {"addressee": replace(BRIEF.addressee, person={"en": person, "ja": person})}
+
+
 def get_text(composition, language="en"):
     return "\n".join(block.text for block in composition.document.iter_blocks(language))
 
@@ -35,6 +39,9 @@ def get_text(composition, language="en"):
         ({"about": None}, "en", "Dear Sir or Madam,", "Yours faithfully,"),
         ({"jurisdictions": ("us",)}, "en", "Dear Sir or Madam:", "Sincerely,"),
         ({"paper": PaperSize.letter}, "en", "Dear Sir or Madam:", "Sincerely,"),
+        (address_to("Dana Reyes, Chief Executive"), "en", "Dear Dana Reyes,", "Yours sincerely,"),
+        (address_to("Dr Ode-Li (CEO)") | {"paper": PaperSize.letter}, "en", "Dear Dr Ode-Li:", "Sincerely,"),
+        (address_to("森 葵"), "en", "Dear Sir or Madam,", "Yours faithfully,"),
         ({}, "ja", "拝啓", "敬具"),
         ({"tone": Tone.warning}, "ja", "前略", "草々"),
     ],
