@@ -58,8 +58,8 @@ def announce_overdue(session: Session, act: Actor, *, campaign_id: str, settings
         _mark_notified(session, act, _name_overdue_event(status, status.mentions[0]))
         demands.append(
             {
-                "reference": status.reference,
-                "number": status.demand.number,
+                "reference": status.last_mention.issue.reference,
+                "number": status.last_mention.demand.number,
                 "deadline": str(status.current_deadline),
             }
         )

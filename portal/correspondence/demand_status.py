@@ -72,6 +72,11 @@ class DemandStatus:
     current_deadline: date | None = None
     mentions: tuple[Mention, ...] = ()
 
+    @property
+    def last_mention(self) -> Mention:
+        """The demand in the newest letter that makes it, preferring one in force. It needs ``mentions``."""
+        return next((one for one in reversed(self.mentions) if one.issue.is_in_force), self.mentions[-1])
+
 
 def extract_demands(record: Mapping[str, Any]) -> tuple[Demand, ...]:
     """Return the demands in a ``rensho/letter/1`` record or projection, in order and without markup."""

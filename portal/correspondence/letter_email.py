@@ -7,7 +7,7 @@ concerns exactly one delivery. `portal.correspondence.email_outcomes` records th
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime
 from math import ceil
 from typing import Any, Final
@@ -129,11 +129,10 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
         reference=issue.reference,
     )
     settings = house.current().settings
-    return EmailDraft(
+    draft = EmailDraft(
         issue=issue,
         language=language,
-        to=campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email")
-        or _get_last_addresses(session, issue),
+        to="",
         subject=headers.shorten_subject(subject.render(language)),
         note=_build_cover_note(record, addenda, language),
         enclosures=tuple(map(_build_enclosure, (issue, *supplements))),
@@ -141,14 +140,18 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
         is_rehearsal=record["rehearsal"] or settings.rehearsal,
         has_mail_server=settings.mail != "inbox",
     )
+    on_record = campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email")
+    addresses = [on_record] if on_record else _list_last_addresses(session, issue)
+    return replace(draft, to=", ".join(address for address in addresses if not _was_sent(draft, address)))
 
 
-def _get_last_addresses(session: Session, issue: IssueView) -> str:
-    """Return the To addresses of the last email with this letter or the one that it supplements."""
+def _list_last_addresses(session: Session, issue: IssueView) -> list[str]:
+    """Return the To addresses of the case's last email with a letter to the same recipient."""
+    names = issue.editions[0].projection["addressee"]["names"]
     issue_ids = [
         other.id
         for other in letters.list_campaign_issues(session, issue.campaign_id)
-        if other.reference in {issue.reference, issue.supplements}
+        if other.editions and other.editions[0].projection["addressee"]["names"] == names
     ]
     query = sa.select(Delivery).where(Delivery.issue_id.in_(issue_ids), Delivery.message_key.is_not(None))
     rows = session.scalars(
@@ -157,7 +160,7 @@ def _get_last_addresses(session: Session, issue: IssueView) -> str:
         )
     ).all()
     last = (row.to_text for row in rows if row.prepared_at == rows[-1].prepared_at and not row.is_copy)
-    return ", ".join(dict.fromkeys(last))
+    return list(dict.fromkeys(last))
 
 
 def _require_in_force(session: Session, act: Actor, issue: IssueView) -> LetterAddenda:
@@ -271,14 +274,17 @@ def _validate_recipients(email: LetterEmail) -> tuple[list[str], list[str]]:
     return list(to.values()), [address for key, address in cc.items() if key not in to]
 
 
-def _require_unsent(draft: EmailDraft, addresses: Sequence[str]) -> None:
+def _was_sent(draft: EmailDraft, address: str) -> bool:
     repeatable = {DeliveryState.failed, *([DeliveryState.test_inbox] if draft.has_mail_server else [])}
-    sent = {
+    return address_key(address) in {
         address_key(delivery.to_text)
         for delivery in draft.earlier
         if delivery.subject and delivery.state not in repeatable
     }
-    if repeated := [address for address in addresses if address_key(address) in sent]:
+
+
+def _require_unsent(draft: EmailDraft, addresses: Sequence[str]) -> None:
+    if repeated := [address for address in addresses if _was_sent(draft, address)]:
         raise Conflict(
             msg(
                 "Nothing was sent, because this letter has already been emailed to %(addresses)s. If it did "

@@ -407,7 +407,7 @@ def _list_correspondence_todos(
         yield from _list_delivery_todos(session, entry)
         yield from _list_withdrawal_todos(session, entry.issue)
         if overdue_count := sum(
-            demand.overdue for demand in overview.demands if demand.reference == reference
+            demand.last_mention.issue.id == entry.issue.id for demand in overview.demands if demand.overdue
         ):
             message = msg_plural(
                 "The deadline for %(n)s demand in %(reference)s has passed.",

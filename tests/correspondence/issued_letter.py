@@ -2,9 +2,11 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from datetime import date
 
 from portal import db
 from portal.core.actor import Actor
+from portal.correspondence.escalation.service import start_follow_up_letter
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.dto import IssueView
@@ -57,6 +59,12 @@ class IssuedLetterFixture:
     def issue_supplement(self, *members: int) -> IssueView:
         self.start_supplement()
         return self.issue_with(*members)
+
+    def issue_follow_up(self, deadline: date = date(2027, 9, 1)) -> IssueView:
+        today = self.scenario.staff.at.date()
+        self.scenario.letter_id = self.run(start_follow_up_letter, deadline=deadline, today=today).id
+        self.scenario.publish()
+        return self.issue_with(0, 2)
 
     def member(self, number: int) -> Actor:
         """Return the signer of the member at index *number*."""

@@ -145,6 +145,15 @@ def test_overdue_demand_is_announced_after_local_midnight_and_not_again_for_a_fo
     assert take_emails(issued, "overdue", at + timedelta(days=1)) == []
 
 
+@pytest.mark.integration
+def test_overdue_email_names_the_follow_up_that_set_the_deadline(issued):
+    at = get_overdue_time(issued) + timedelta(days=30)
+    second = issued.issue_follow_up(at.date() - timedelta(days=2))
+    ((_to, _company, text),) = take_emails(issued, "overdue", at)
+    assert f"Demand 1 of {second.reference}" in text
+    assert issued.letter.reference not in text
+
+
 @pytest.mark.parametrize("reason", ["old", "answered", "withdrawn", "settled"])
 def test_old_demand_or_closed_case_is_not_announced(issued, reason):
     at = get_overdue_time(issued) + timedelta(days=7 if reason == "old" else 0)

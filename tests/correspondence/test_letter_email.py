@@ -17,6 +17,7 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
+from portal.campaigns.models import Campaign
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.correspondence import email_outcomes, letter_email, service
@@ -270,7 +271,7 @@ def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(offic
     expected = {f"{issue.reference}.pdf": office.edition(issue) for issue in (office.letter, supplement)}
     assert attachments(office.received()[0]) == expected
     assert office.correspondence(issue_id=supplement.id).is_delivered
-    assert office.open_form(f"/issues/{supplement.id}/send")["to"] == TO
+    assert office.open_form(f"/issues/{supplement.id}/send")["to"] == ""
 
     office.send(CC)
     office.send("third@firm.example", issue_id=supplement.id)
@@ -282,6 +283,19 @@ def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(offic
     for issue in (office.letter, supplement):
         with pytest.raises(Conflict, match=f"{office.letter.reference} is no longer in effect"):
             office.send("fourth@firm.example", issue_id=issue.id)
+
+
+@pytest.mark.integration
+def test_address_is_suggested_for_a_follow_up_but_not_for_sending_again(office):
+    def get_address(issue):
+        return office.open_form(f"/issues/{issue.id}/send")["to"]
+
+    office.send(cc=[CC])
+    assert get_address(office.letter) == ""
+    assert get_address(office.issued.issue_follow_up()) == TO
+    other = {"names": {"en": "Other Labs"}, "address": {"en": ["1 Other Street"]}}
+    db.run(lambda session, _act: session.execute(sa.update(Campaign).values(addressee=other)), now())
+    assert get_address(office.issued.issue_follow_up()) == ""
 
 
 def test_unsealed_letter_cannot_be_sent(scenario):
