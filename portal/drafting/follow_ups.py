@@ -16,7 +16,7 @@ from portal.drafting import service
 from portal.drafting.composition import brief as briefs
 from portal.drafting.models import Letter, Revision, RevisionKind
 from portal.drafting.service import LetterView, SupplementedLetter
-from portal.drafting.text.document import Document
+from portal.drafting.text.document import MAX_LINE, Document
 
 
 def create_supplement_letter(
@@ -71,5 +71,6 @@ def create_follow_up_letter(session: Session, act: Actor, *, letter_id: str, tex
     require_permission(act, Permission.letter_create)
     original = service.load_letter(session, letter_id)
     campaigns.lock_campaign(session, original.campaign_id)
-    brief = {**(original.brief if original.from_template else {}), "title": dict(text.subject)}
+    title = {language: subject[:MAX_LINE] for language, subject in text.subject.items()}
+    brief = {**(original.brief if original.from_template else {}), "title": title}
     return service.add_letter(session, act, original.campaign_id, brief, text, origins={})

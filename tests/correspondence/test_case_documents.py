@@ -1,10 +1,13 @@
 """The documents prepared from a case's chronology are true on their date and keep its secrets."""
 
+import io
 import json
 import re
+import zipfile
 from datetime import date, timedelta
 
 import pytest
+from lxml import etree
 
 from portal import db
 from portal.core.actor import system_actor
@@ -18,6 +21,7 @@ from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from portal.dashboard.status_page import get_round_status_page
+from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.text.blocks import build_sections
 from portal.drafting.text.document import Block, BlockKind, Document
@@ -382,3 +386,21 @@ def test_documents_about_a_us_letter_have_us_dates(issued):
         assert "November 21, 2026" in render(document)
         day_first = set(re.findall(r"\d+ [A-Z][a-z]+ 202[67]", render(document)))
         assert day_first <= {"30 September 2026", "2 October 2026"}  # Quoted from the letter's text.
+
+
+def test_every_follow_up_repeats_the_first_subject(issued):
+    subject = issued.letter.editions[0].projection["subject"]
+    assert follow_up(issued, LATE, issue_id=issued.issue_follow_up().id).subject == {
+        "en": f"Follow-up: {subject['en']}",
+        "ja": f"{subject['ja']}（再度の申入れ）",
+    }
+
+
+def test_japanese_regulator_letter_has_its_date_sender_and_closing_on_the_right(issued):
+    document = issued.run(escalation.build_escalation_draft, purpose="regulator", today=TODAY)
+    with zipfile.ZipFile(io.BytesIO(write_docx(document, DocxMetadata(0, 0, AT)))) as docx:
+        body = etree.fromstring(docx.read("word/document.xml"))
+    aligned = body.xpath("//w:p[w:pPr/w:jc/@w:val='right']", namespaces=body.nsmap)
+    day, sender, closing = ("".join(paragraph.itertext()) for paragraph in aligned)
+    assert (day, closing) == ("2026年11月21日", "敬具")
+    assert issued.letter.editions[0].projection["association"]["names"]["ja"] in sender

@@ -175,3 +175,17 @@ def test_erasure_removes_a_press_contact_and_reports_other_mentions(issued):
         assert any(reference in message.render("en") for message in messages)
     db.run(erasure.erase_account, staff, person_id=user.person_id, shown=preview.digest)
     assert db.fetch(find_press_text, issued.letter.id).texts == {"en": retained, "ja": "発表\n"}
+
+
+@pytest.mark.integration
+def test_follow_up_states_the_first_complaint_only_once_that_is_public(issued):
+    page = issued.run(letters.preview_public_letter, issue_id=issued.issue_follow_up().id)
+    before = db.fetch(press.suggest_press_text, page, True).texts["en"]
+    issued.run(letters.publish_issue)
+    after = db.fetch(press.suggest_press_text, page, True).texts["en"]
+    assert [("young witch" in text, "30-4" in text) for text in (before, after)] == [
+        (False, False),
+        (True, True),
+    ]
+    assert "We write further" not in before + after
+    assert "Demand 1: “Stop using" in after

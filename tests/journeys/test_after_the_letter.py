@@ -139,7 +139,7 @@ def record_partial_response_and_draft_follow_up(coalition: Coalition) -> None:
     staff.clicks("Publish revision")
     staff.fills("Changes and reasons", "We ask again.")
     staff.clicks("Publish")
-    staff.sees("Follow-up to our letter", "You have met it in part")
+    staff.sees("Follow-up: ", "You have met it in part")
 
 
 def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[str]:
@@ -273,4 +273,4 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
     anonymous.opens("/verify")
     anonymous.uploads_file("Letter PDF", third_pdf)
     anonymous.clicks("Verify file")
-    anonymous.sees("This file is genuine", f"Follow-up to our letter {first}")
+    anonymous.sees("This file is genuine", "Follow-up: ")

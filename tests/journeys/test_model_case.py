@@ -70,8 +70,8 @@ EXCHANGES = {
     for language, lines in HISTORY.items()
 }
 COMPLAINT = {
-    "en": "16 November 2026\ncopyright\n30 September 2026\ngenerates video\n2 October 2026",
-    "ja": "2026年11月16日\n著作権\n2026年9月30日\n動画を生成する\n2026年10月2日",
+    "en": "16 November 2026\n30 September 2026\ngenerates video\n2 October 2026\nArticle 30-4\n2 October 2026",
+    "ja": "2026年11月16日\n2026年9月30日\n動画を生成する\n2026年10月2日\n第30条の4\n2026年10月2日",
 }
 OUTCOMES = {
     "en": f"""
@@ -310,6 +310,8 @@ def _check_press_statement(case: ModelCase) -> None:
     assert set(_DATE.findall(text)) == {
         "30September2026",
         "2026年9月30日",
+        "2October2026",
+        "2026年10月2日",
         "16November2026",
         "2026年11月16日",
         "18December2026",

@@ -3,48 +3,77 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any, Final
 
-from portal.core.i18n.messages import LazyMessage, msg, multilingual_message
-from portal.drafting.text.blocks import OPENING_ID, split_at_signature
-from portal.drafting.text.document import BlockKind, Document, document_from_json
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.drafting.text.blocks import split_at_signature
+from portal.drafting.text.document import BlockKind, Section, document_from_json
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.numbering import JAPANESE_FORMULAS
 
 _OPENING_PARAGRAPHS: Final = 3
-_QUOTED_BLOCKS: Final = {OPENING_ID: None, "standing": 1, "facts": None, "finding": 1}
+_SHORT_EXTRACT: Final = {"facts": None, "finding": 1, "law": 2, "frame": 2}
 """How many blocks are quoted from each section of a template letter. None means all."""
+_LEGAL_SECTIONS: Final = ("law", "frame")
+"""The id prefixes of the legal position in each jurisdiction, and of the rebuttals."""
 _GREETING: Final = re.compile(
     r"^(?:[^。]*(?:時下|の候|[ご御](?:清栄|清祥|盛栄|隆盛|高配)|平素)[^。]*(?:上げ|あげ|存じ|ござい)ます。\s*)+"
 )
 """The courtesies with which a Japanese letter starts."""
+_ASIDES: Final = re.compile(
+    r"(?: Please let us know if we are mistaken\.|誤りがございましたら、お知らせください。"
+    r"| If you dispute any of these facts, [^.]*\.|これらの事実を争われる場合には、[^。]*。"
+    r"|^Annex [^.]*\. The examples given are not exhaustive\."
+    r"|^証拠は、[^。]*。なお、事例はこれらに限られません。)$"
+)
+"""The template's invitation to correct a fact and its pointer to the annex. Only the recipient needs them."""
 _NESTED_QUOTES: Final = str.maketrans("「」“”", "『』‘’")
 
 
-def quote_complaint(letter: Mapping[str, Any]) -> list[LazyMessage]:
-    """Quote a template letter's opening, rights, facts and finding, or the first paragraphs of any other.
+@dataclass(frozen=True)
+class _Quotation(LazyMessage):
+    """One of a letter's paragraphs. It is empty in a language that has fewer of them."""
 
-    *letter* is the public edition's projection. Each quotation is in its reader's language if the letter is.
+    paragraphs: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    index: int = 0
+
+    def render(self, language: str) -> str:
+        texts = get_localized_text(self.paragraphs, language)
+        return msg("“%(text)s”", text=texts[self.index]).render(language) if self.index < len(texts) else ""
+
+
+def has_template_facts(letter: Mapping[str, Any]) -> bool:
+    """Return True if the letter has the template's section of facts. A follow-up does not."""
+    return any(section["id"] == "facts" for section in letter["sections"][letter["prevails"]])
+
+
+def quote_complaint(letter: Mapping[str, Any], *, in_full: bool = False) -> list[LazyMessage]:
+    """Quote a template letter's facts, finding, law and rebuttal, or the first paragraphs of any other.
+
+    *letter* is the public edition's projection. Only the start of its legal argument is quoted, unless
+    *in_full*. Each quotation is in its reader's language if the letter is.
     """
     document = document_from_json(letter)
     if document.pdf:  # Its extracted text starts with the letterhead, and may differ from what is visible.
         return []
-    texts = (_list_paragraphs(document, language) for language in document.languages)
-    return [
-        msg("“%(text)s”", text=multilingual_message(dict(zip(document.languages, versions, strict=True))))
-        for versions in zip(*texts, strict=False)
-    ]
+    paragraphs = {
+        language: _list_paragraphs(split_at_signature(sections)[0], in_full=in_full)
+        for language, sections in document.sections.items()
+    }
+    count = max(map(len, paragraphs.values()))
+    return [_Quotation("", paragraphs=paragraphs, index=index) for index in range(count)]
 
 
-def _list_paragraphs(document: Document, language: str) -> list[str]:
-    sections, _enclosures = split_at_signature(document.sections[language])
+def _list_paragraphs(sections: Sequence[Section], *, in_full: bool) -> list[str]:
     has_facts = any(section.id == "facts" for section in sections)
-    texts = (
-        _GREETING.sub("", to_plain_text(block.text).replace("\n", " ")).translate(_NESTED_QUOTES)
-        for section in sections
-        for block in section.blocks[: _QUOTED_BLOCKS.get(section.id, 0) if has_facts else None]
-        if block.kind is BlockKind.paragraph and block.text not in JAPANESE_FORMULAS
-    )
-    paragraphs = [text for text in texts if text]
+    kinds = {BlockKind.paragraph, BlockKind.item, BlockKind.quote} if has_facts else {BlockKind.paragraph}
+    paragraphs = []
+    for section in sections:
+        is_whole = not has_facts or (in_full and section.id.startswith(_LEGAL_SECTIONS))
+        for block in section.blocks[: None if is_whole else _SHORT_EXTRACT.get(section.id, 0)]:
+            text = _ASIDES.sub("", _GREETING.sub("", to_plain_text(block.text).replace("\n", " ")))
+            if text and block.kind in kinds and text not in JAPANESE_FORMULAS:
+                paragraphs.append(text.translate(_NESTED_QUOTES))
     return paragraphs if has_facts else paragraphs[:_OPENING_PARAGRAPHS]

@@ -28,7 +28,7 @@ from portal.correspondence.escalation.narrative import (
 from portal.drafting.composition.brief import Brief
 from portal.drafting.composition.formulas import summarize_demands
 from portal.drafting.text.blocks import LIST_KINDS, OPENING_ID, Entry, Heading, build_sections, list_entries
-from portal.drafting.text.document import Block, BlockKind, Document, document_from_json
+from portal.drafting.text.document import MAX_SUBJECT, Block, BlockKind, Document, Section, document_from_json
 from portal.drafting.text.inline import escape_inline, to_plain_text
 from portal.drafting.text.numbering import JAPANESE_FORMULAS
 from portal.letters.record.supporters import count_supporters
@@ -40,7 +40,6 @@ LANGUAGES: Final = ("en", "ja")
 Text = Mapping[str, str]
 DocumentPart = tuple[LazyMessage, Sequence[LazyMessage]]
 """A heading and its paragraphs."""
-_UNTITLED: Final = multilingual_message({})
 
 
 @dataclass(frozen=True)
@@ -105,6 +104,15 @@ class EscalationCase:
             **self.placeholders,
         )
 
+    def list_term_notes(self) -> list[LazyMessage]:
+        """Explain the template's defined terms, because the definitions are not quoted."""
+        note = msg(
+            "In the quotations, “you” means %(addressee)s and “the Service” its product. “Members” are the "
+            "members that approved the letter, and “Works” are their works that it covers.",
+            **self.placeholders,
+        )
+        return [note] if self.from_template else []
+
 
 def build_public_statement(case: EscalationCase) -> Document:
     """Build a statement on how the addressee responded, which the association may choose to publish."""
@@ -115,7 +123,6 @@ def build_public_statement(case: EscalationCase) -> Document:
     if not case.from_template:
         position = msg("We stand by our letter and remain open to dialogue.")
     parts = [
-        (_UNTITLED, _list_date_and_sender(case)),
         _build_complaint_part(case),
         *_build_background(case),
         _build_outcome_part(case),
@@ -139,18 +146,6 @@ def build_regulator_letter(case: EscalationCase) -> Document:
             "if required."
         ),
     ]
-    association = case.letter["association"]
-    address = {language: "\n".join(lines) for language, lines in association.get("address", {}).items()}
-    *day, sender = _list_date_and_sender(case)
-    head = [
-        *day,
-        msg("(Insert the ministry or authority and the department.)"),
-        sender,
-        multilingual_message(address),
-        msg("(Insert the title and name of the person who signs.)"),
-        msg("Dear Sir or Madam,"),
-        msg("We write to bring the conduct of %(addressee)s to your attention.", **case.placeholders),
-    ]
     enclosures = []
     for letter in case.letters or [case]:
         enclosures.append(
@@ -163,19 +158,47 @@ def build_regulator_letter(case: EscalationCase) -> Document:
             for reference in letter.sequel.active_supplements
         ]
     parts = [
-        (_UNTITLED, head),
-        _build_complaint_part(case),
+        _build_complaint_part(case, in_full=True),
         (msg("Our request"), request),
         *_build_background(case),
         _build_outcome_part(case),
         _build_supporters_part(case),
         _build_verification_part(case),
-        (_UNTITLED, [msg("Yours faithfully,")]),
-        (msg("Enclosures"), enclosures),
     ]
-    return _build_document(
-        case, msg("Request to investigate the conduct of %(addressee)s", **case.placeholders), parts
-    )
+    title = msg("Request to investigate the conduct of %(addressee)s", **case.placeholders)
+    document = _build_document(case, title, ())
+    sections = {tag: _build_letter_sections(case, parts, enclosures, tag) for tag in document.languages}
+    return replace(document, sections=sections)
+
+
+def _build_letter_sections(
+    case: EscalationCase, parts: Sequence[DocumentPart], enclosures: Sequence[LazyMessage], language: str
+) -> tuple[Section, ...]:
+    """Put *parts* in the form of a letter. Japanese names the signer in the head, and English at the end."""
+    association = case.letter["association"]
+    name = get_localized_text(association["names"], language)
+    address = get_localized_text(association.get("address"), language)
+    day = _format_today(case, language)
+    recipient = msg("(Insert the ministry or authority and the department.)").render(language)
+    signer = msg("(Insert the title and name of the person who signs.)").render(language)
+    closing = msg("Yours faithfully,").render(language)
+    if language == "ja":
+        head = _build_head(
+            date=day, recipient=f"{recipient}　御中", sender="\n".join([*address, name, signer])
+        )
+    else:
+        head = _build_head(sender="\n".join([name, *address]), date=day, recipient=recipient)
+        closing += f"\n{signer}"
+    purpose = msg("We write to bring the conduct of %(addressee)s to your attention.", **case.placeholders)
+    entries = [
+        *head,
+        Block("", BlockKind.salutation, msg("Dear Sir or Madam,").render(language)),
+        *_build_paragraphs([purpose], language),
+        *_iter_part_entries(parts, language),
+        Block("", BlockKind.closing, closing),
+    ]
+    heading = Heading(msg("Enclosures").render(language), id="enclosures")
+    return build_sections(entries) + build_sections([heading, *_build_paragraphs(enclosures, language)])
 
 
 _TERMS: Final[Sequence[DocumentPart]] = (
@@ -224,7 +247,6 @@ def build_term_sheet(case: EscalationCase, mandators: Sequence[Text]) -> Documen
     )
     terms = _TERMS if case.from_template else (_GENERAL_SCOPE, *_TERMS[3:])
     parts = [
-        (_UNTITLED, _list_date_and_sender(case)),
         (msg("Parties"), [parties, *map(multilingual_message, mandators)]),
         *_build_background(case, with_letters=False),  # A mandate does not reveal who signed.
         *terms,
@@ -275,10 +297,10 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
             if block.kind is BlockKind.closing and block not in ending:
                 yield replace(block, id="", text=paired or block.text)
 
-    title = msg("Follow-up to our letter %(reference)s", **case.placeholders)
+    title = msg("Follow-up: %(subject)s", **(case.letters or [case])[0].placeholders)
     return replace(
         original,
-        subject={language: title.render(language) for language in original.languages},
+        subject={language: title.render(language)[:MAX_SUBJECT] for language in original.languages},
         sections={language: build_sections(iter_entries(language)) for language in original.languages},
         pdf=None,
     )
@@ -394,18 +416,23 @@ def _find_wording(case: EscalationCase, status: DemandStatus, language: str) -> 
 # --- Sections ---
 
 
-def _list_date_and_sender(case: EscalationCase) -> list[LazyMessage]:
-    sender = multilingual_message(case.letter["association"]["names"])
-    return [format_day(case.today, case.letter), sender] if case.today else [sender]
+def _format_today(case: EscalationCase, language: str) -> str:
+    return format_day(case.today, case.letter).render(language) if case.today else ""
 
 
-def _build_complaint_part(case: EscalationCase) -> DocumentPart:
+def _build_head(**lines: str) -> list[Block]:
+    """Return the lines above the title. Their keywords are the ids that `Block.is_date_or_sender` checks."""
+    return [Block(key, BlockKind.reference, escape_inline(text)) for key, text in lines.items()]
+
+
+def _build_complaint_part(case: EscalationCase, *, in_full: bool = False) -> DocumentPart:
     first = (case.letters or [case])[0]  # A follow-up does not repeat the facts.
     introduction = msg(
         "Our letter of %(day)s to %(addressee)s, “%(subject)s”, set out the matter as follows.",
         **first.placeholders,
     )
-    quotations = quote_complaint(first.letter)
+    introduction = _join([introduction, *first.list_term_notes()])
+    quotations = quote_complaint(first.letter, in_full=in_full)
     return msg("Our complaint"), [introduction, *quotations] if quotations else []
 
 
@@ -511,7 +538,7 @@ def _iter_part_entries(parts: Sequence[DocumentPart], language: str) -> Iterator
 
 
 def _build_document(case: EscalationCase, title: LazyMessage, parts: Sequence[DocumentPart]) -> Document:
-    """Assemble a document, omitting sections that have no paragraphs.
+    """Assemble a document under its date and sender, omitting sections that have no paragraphs.
 
     It has a Japanese text only if the letter or the association's name does. The prevailing text is first.
     """
@@ -519,5 +546,9 @@ def _build_document(case: EscalationCase, title: LazyMessage, parts: Sequence[Do
     both = LANGUAGES[::-1] if case.letter["prevails"] == "ja" else LANGUAGES
     languages = both if has_japanese else ("en",)
     stamp = localize_stamp("予行 / REHEARSAL ", languages) if case.letter["rehearsal"] else ""
-    sections = {language: build_sections(_iter_part_entries(parts, language)) for language in languages}
+    sections = {}
+    for language in languages:
+        sender = get_localized_text(case.letter["association"]["names"], language)
+        head = _build_head(date=_format_today(case, language), sender=sender)
+        sections[language] = build_sections([*head, *_iter_part_entries(parts, language)])
     return Document(languages, languages[0], {tag: stamp + title.render(tag) for tag in languages}, sections)

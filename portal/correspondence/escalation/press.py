@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Mapping
 from datetime import date
 from functools import partial
-from typing import Final
+from itertools import takewhile
 
 from sqlalchemy.orm import Session
 
@@ -17,19 +17,17 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_
 from portal.core.i18n.stamps import localize_stamp
 from portal.correspondence import demand_status
 from portal.correspondence.escalation import documents, narrative
-from portal.correspondence.escalation.complaint import quote_complaint
+from portal.correspondence.escalation.complaint import has_template_facts, quote_complaint
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.text.inline import escape_inline
 from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
 from portal.letters.bundles import archive
-from portal.letters.dto import PublicLetterPage
+from portal.letters.dto import IssueView, PublicLetterPage
 from portal.letters.installation import Installation
 from portal.letters.press_text import PressText, drop_withheld_lines, find_press_text
 from portal.letters.register.addenda import LetterAddenda
 from portal.members import service as members
-
-_LEAD_PARAGRAPHS: Final = 3
 
 
 def build_public_case(page: PublicLetterPage) -> documents.EscalationCase:
@@ -55,16 +53,14 @@ def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: b
         lines = [msg("%(association)s sends a letter to %(addressee)s: “%(subject)s”", **values)]
     else:
         lines = [msg("%(association)s publishes a letter to %(addressee)s: “%(subject)s”", **values)]
-    if lead := quote_complaint(page.projection)[:_LEAD_PARAGRAPHS]:
-        lines += [msg("%(association)s writes: %(quotation)s", quotation=lead[0], **values), *lead[1:]]
+    earlier = _list_followed_letters(session, page)
+    lines += _state_complaint(session, page, earlier)
     demands = demand_status.extract_demands(mark_demands(session, page.issue.letter_id, page.projection))
     if demands and not page.issue.is_statement:
         lines.append(
-            msg(
-                "The letter to %(addressee)s makes the following demands. They are quoted as written to "
-                "the recipient, in the terms that the letter defines.",
-                **values,
-            )
+            msg("The new letter makes the following demands of %(addressee)s:", **values)
+            if earlier
+            else msg("The letter makes the following demands of %(addressee)s:", **values)
         )
     # A tracked request's deadline may be staff's own, so only those in the sealed text are published.
     printed = demand_status.extract_demands(page.projection)
@@ -77,9 +73,45 @@ def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: b
                     day=narrative.format_day(demand.deadline, page.projection),
                 )
             )
+    lines += build_public_case(page).list_term_notes()
     return PressText(
-        {code: "\n\n".join(line.render(code) for line in lines) for code in page.projection["languages"]}
+        {
+            code: "\n\n".join(filter(None, (line.render(code) for line in lines)))
+            for code in page.projection["languages"]
+        }
     )
+
+
+def _list_followed_letters(session: Session, page: PublicLetterPage) -> list[IssueView]:
+    """Return the case's earlier letters, oldest first, if this one cites any and has no facts of its own."""
+    own = page.issue.supplements or page.issue.reference
+    issues = letters.list_campaign_issues(session, page.issue.campaign_id)
+    earlier = list(takewhile(lambda issue: issue.reference != own, issues))
+    is_cited = any(issue.reference in str(page.projection["sections"]) for issue in earlier)
+    return earlier if is_cited and not has_template_facts(page.projection) else []
+
+
+def _state_complaint(session: Session, page: PublicLetterPage, earlier: list[IssueView]) -> list[LazyMessage]:
+    """Quote the complaint. A follow-up takes it from the first letter in force, but only if that is public.
+
+    Otherwise, a follow-up is quoted up to the point where it turns to the earlier correspondence.
+    """
+    first = next((issue for issue in earlier if issue.is_in_force and not issue.supplements), None)
+    if first and first.published_at:
+        page = letters.get_public_letter(session, first.reference)
+    language, values = page.projection["prevails"], build_public_case(page).placeholders
+    quotations = list(
+        takewhile(
+            lambda text: not any(issue.reference in text.render(language) for issue in earlier),
+            quote_complaint(page.projection),
+        )
+    )
+    introduction = (
+        msg("%(association)s states:", **values)
+        if page.issue.is_statement
+        else msg("In its letter of %(day)s to %(addressee)s, %(association)s states:", **values)
+    )
+    return [introduction, *quotations] if quotations else []
 
 
 def load_press_text(session: Session, page: PublicLetterPage, draft: PressText | None = None) -> PressText:

@@ -143,6 +143,8 @@ class DocxBody:
         if in_list is not None:
             list_id, level = map(str, in_list)
             properties.append(w.numPr(build_val_element("ilvl", level), build_val_element("numId", list_id)))
+        if language == "ja" and (alignment := _get_japanese_alignment(passage)):
+            properties.append(build_val_element("jc", alignment))
         start = set_attributes(w.bookmarkStart(), id=bookmark_id, name=self._names[language, place])
         if body_image := passage.block and passage.block.image:
             image_id = self.images.setdefault(body_image.file, f"image{len(self.images) + 1}")
@@ -239,6 +241,12 @@ class DocxBody:
             for number in range(1, len(self._lists) + 1)
         )
         return w.numbering(*self._lists, *instances)
+
+
+def _get_japanese_alignment(passage: DocxPassage) -> str | None:
+    if passage.kind is PassageKind.closing or (passage.block and passage.block.is_date_or_sender):
+        return "right"
+    return "center" if passage.kind is PassageKind.subject else None
 
 
 def _list_label_patterns(numbering: Numbering) -> tuple[str, str]:

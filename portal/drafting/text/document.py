@@ -109,6 +109,11 @@ class Block:
         return self.kind is BlockKind.cell
 
     @property
+    def is_date_or_sender(self) -> bool:
+        """Whether this is the date or sender of a generated document, which Japanese sets flush right."""
+        return self.kind is BlockKind.reference and self.id in {"date", "sender"}
+
+    @property
     def has_caption(self) -> bool:
         """Whether an image's description is more than the placeholder from an import, such as "Image 1"."""
         return not re.fullmatch(r"(Image |画像)\d+", self.text)

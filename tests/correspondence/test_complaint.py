@@ -1,0 +1,53 @@
+"""Which paragraphs of a template letter the press statement and the regulator's letter quote."""
+
+import re
+from dataclasses import replace
+from datetime import date
+
+import pytest
+
+from portal.correspondence.escalation.complaint import quote_complaint
+from portal.drafting.composition.brief import Tone
+from portal.drafting.composition.composer import compose_draft
+from portal.rehearsal.example_letters import load_example_brief
+
+
+def compose(**changes):
+    brief = replace(load_example_brief("jp"), **changes)
+    return compose_draft(brief, {"en": "Guild", "ja": "協会"}, on=date(2026, 11, 20)).document.as_json()
+
+
+def quote(letter, language="en", **options):
+    return "".join(text.render(language) for text in quote_complaint(letter, **options))
+
+
+@pytest.mark.parametrize("tone", list(Tone))
+@pytest.mark.parametrize(
+    ("language", "quoted", "omitted"),
+    [
+        (
+            "en",
+            "witch.*information available.*infringe.*opt-out",
+            "We write|trade association|[Pp]lease|Annex",
+        ),
+        ("ja", "魔女.*把握している情報.*侵害.*オプトアウト", "お送りします|事業者団体|ください|別紙"),
+    ],
+)
+def test_facts_law_and_rebuttal_are_quoted_without_preamble_or_asides(tone, language, quoted, omitted):
+    text = quote(compose(tone=tone), language)
+    assert re.search(quoted, text)
+    assert not re.search(omitted, text)
+
+
+def test_only_the_full_complaint_has_every_jurisdiction():
+    letter = compose(jurisdictions=("jp", "uk"))
+    assert "1988" not in quote(letter)
+    assert "1988" in quote(letter, in_full=True)
+
+
+def test_shorter_translation_neither_cuts_nor_borrows_from_the_other_language():
+    letter = compose()
+    english = quote(letter)
+    del next(section for section in letter["sections"]["ja"] if section["id"] == "facts")["blocks"][0]
+    assert quote(letter) == english
+    assert "opt-out" not in quote(letter, "ja")
