@@ -38,9 +38,11 @@ from portal.drafting.text.inline import to_plain_text
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
+from portal.letters.file_names import build_file_name
 from portal.letters.installation import Installation
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.v5.conventions import format_date, is_american
+from portal.letters.record.editions import is_confidential
 from portal.letters.register.addenda import LetterAddenda
 from portal.notifications import headers, outbox
 from portal.notifications.content.composition import MAX_ATTACHMENT_BYTES
@@ -69,6 +71,7 @@ class Enclosure:
     issue_id: str
     file: outbox.MailAttachment
     size: int
+    is_confidential: bool = True
 
 
 @dataclass(frozen=True)
@@ -174,8 +177,8 @@ def _require_in_force(session: Session, act: Actor, issue: IssueView) -> LetterA
 
 def _build_enclosure(issue: IssueView) -> Enclosure:
     edition = next(edition for edition in issue.editions if edition.edition == "addressee")
-    file = outbox.MailAttachment(f"{issue.reference}.pdf", "application/pdf", edition.file_digest)
-    return Enclosure(issue.id, file, edition.size)
+    file = outbox.MailAttachment(build_file_name(edition.projection), "application/pdf", edition.file_digest)
+    return Enclosure(issue.id, file, edition.size, is_confidential(edition.projection))
 
 
 def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, language: str) -> str:

@@ -41,6 +41,8 @@ class SignerSummary:
     edition: str | None = None
     can_remove_name: bool = False
     rejoin_path: str | None = None
+    is_confidential: bool = False
+    """Whether ``edition`` shows more than the public one."""
 
 
 def find_letter_withdrawal(session: Session, letter_id: str, *, with_reason: bool) -> LetterWithdrawal | None:
@@ -72,9 +74,11 @@ def find_signer_summary(
     summary = SignerSummary(row.id, row.reference, row.reserved_at, row.published_at)
     if not for_member:
         return summary
+    edition = find_readable_edition(session, act, row.id)
     return replace(
         summary,
-        edition=find_readable_edition(session, act, row.id),
+        edition=edition,
+        is_confidential=edition == "addressee" and service.build_issue_view(session, row).editions_differ,
         can_remove_name=act.may(Permission.name_withdraw)
         and supplements.is_named_publicly(session, act, issue_id=row.id),
         rejoin_path=find_rejoin_path(session, round_.letter_id) if act.is_supporter else None,

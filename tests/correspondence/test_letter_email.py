@@ -23,6 +23,7 @@ from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.correspondence import email_outcomes, letter_email, service
 from portal.correspondence.letter_email import LetterEmail
 from portal.letters import service as letters
+from portal.letters.file_names import build_file_name
 from portal.notifications import bounces, mailer, outbox
 from portal.notifications.delivery import InboxMailer, deliver_due
 from portal.notifications.failures.warning import get_mail_warning
@@ -175,7 +176,9 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
     for message, delivery in zip(
         office.received() + office.received(CC), office.correspondence().deliveries, strict=True
     ):
-        assert attachments(message) == {f"{reference}.pdf": office.edition(office.letter)}
+        assert attachments(message) == {
+            build_file_name(office.letter.editions[0].projection): office.edition(office.letter)
+        }
         assert (message["To"], message["Cc"], message["Bcc"], message["Auto-Submitted"]) == (
             TO,
             CC,
@@ -268,7 +271,10 @@ def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(offic
     office.discard_other_mail()
     office.send()
     office.work()
-    expected = {f"{issue.reference}.pdf": office.edition(issue) for issue in (office.letter, supplement)}
+    expected = {
+        build_file_name(issue.editions[0].projection): office.edition(issue)
+        for issue in (office.letter, supplement)
+    }
     assert attachments(office.received()[0]) == expected
     assert office.correspondence(issue_id=supplement.id).is_delivered
     assert office.open_form(f"/issues/{supplement.id}/send")["to"] == ""
@@ -319,7 +325,7 @@ def test_email_to_test_inbox_is_not_a_delivery_and_rehearsal_subject_is_marked(o
     office.app.extensions["rensho-house"] = without_server
     page = office.read(office.path)
     assert "would not reach the recipient" in page
-    assert page.count("Recipient edition, ") == 1
+    assert page.count(build_file_name(office.letter.editions[0].projection)) == 1
     office.send(house=without_server)
     office.work()
     (delivery,) = office.correspondence().deliveries
@@ -352,17 +358,30 @@ def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_mess
     assert office.received(CC) == []
 
 
-def test_manual_delivery_offers_the_public_edition_only_if_the_editions_differ(office):
+def test_pages_mention_editions_only_to_readers_of_two_that_differ(office):
     all_public = office.issued.issue_supplement(3)
     for issue, differ in ((office.letter, True), (all_public, False)):
         page = office.client.get(f"/issues/{issue.id}/deliveries/new").text
         assert issue.editions_differ is differ
         for phrase in ("Download public edition", "will publish what you file", "PDF, confidential"):
             assert (phrase in page) is differ
-        for path in (f"/rounds/{issue.round_id}", f"/issues/{issue.id}"):
+        for path in (
+            f"/rounds/{issue.round_id}",
+            f"/issues/{issue.id}",
+            office.path.replace(office.letter.id, issue.id),
+        ):
             assert ("Send it only to the recipient" in office.client.get(path).text) is differ
-    member = client_of(office.app, office.issued.member(3))
-    assert "named only to the recipient" in member.get(f"/issues/{all_public.id}").text
+        assert ("edition" in office.client.get(f"/issues/{issue.id}").text) is differ
+        names = {
+            office.client.get(f"/issues/{issue.id}/{edition}/letter.pdf").headers["Content-Disposition"]
+            for edition in ("addressee", "public")
+        }
+        assert len(names) == (2 if differ else 1)
+    for number, issue in ((0, office.letter), (3, all_public)):  # A member cannot tell whether they differ.
+        page = client_of(office.app, office.issued.member(number)).get(f"/issues/{issue.id}").text
+        assert "/public/letter.pdf" in page
+        assert "edition" not in page
+        assert "公開版" not in page
     assert replace(all_public, editions=all_public.editions[:1]).editions_differ
 
 

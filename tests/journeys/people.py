@@ -180,12 +180,9 @@ class Person:
         self.sees("Invitation accepted.", "Set up two-step verification")
         self.enrols_authenticator()
 
-    def downloads(self, label: str, panel: str, folder: Path) -> Path:
-        """Download the link in *panel* whose label starts with *label*, and return the file's path."""
-        section = self.page.locator("section.panel").filter(
-            has=self.page.get_by_role("heading", name=self.translate(panel))
-        )
-        link = section.get_by_role("link", name=re.compile(f"^{re.escape(self.translate(label))}"))
+    def downloads(self, label: str, folder: Path) -> Path:
+        """Download the link with this *label*, and return the file's path."""
+        link = self.page.get_by_role("link", name=self.translate(label))
         with self.page.expect_download() as download:
             link.click()
         path = folder / download.value.suggested_filename

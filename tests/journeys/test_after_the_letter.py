@@ -104,8 +104,8 @@ def publish_letter(coalition: Coalition, *, is_automatic: bool = False) -> tuple
         staff.clicks("View status")
         staff.clicks("Publish letter")
         staff.clicks("All files")
-    pdf = staff.downloads("Letter (PDF", "Public edition", coalition.folder)
-    return staff.page.url, pdf.name.removesuffix(".public.pdf"), pdf
+    pdf = staff.downloads("Download letter (PDF)", coalition.folder)
+    return staff.page.url, pdf.name.split()[0], pdf
 
 
 def record_delivery(coalition: Coalition, channel: str) -> None:

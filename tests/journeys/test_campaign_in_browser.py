@@ -316,9 +316,8 @@ def sign_letter(naoko: Person, wishes: Wishes) -> None:
 def download_public_letter(naoko: Person, folder: Path) -> Path:
     naoko.opens_email("Issued:")
     naoko.follows_email_link("/issues/")
-    naoko.sees("Public edition")
-    letter = naoko.downloads("Letter (PDF", "Public edition", folder)
-    assert letter.name.endswith(".public.pdf")
+    letter = naoko.downloads("Download letter (PDF)", folder)
+    assert letter.name.endswith(".pdf")
     return letter
 
 
@@ -346,9 +345,7 @@ def assert_letter_verifies(anonymous: Person, letter: Path) -> None:
     anonymous.clicks("Verify a letter")
     anonymous.uploads_file("Letter PDF", letter)
     anonymous.clicks("Verify file")
-    anonymous.sees(
-        "This file is genuine", letter.name.removesuffix(".public.pdf"), "Example Motion Labs, Inc."
-    )
+    anonymous.sees("This file is genuine", letter.name.split()[0], "Example Motion Labs, Inc.")
 
 
 def assert_modified_copy_is_rejected(anonymous: Person, letter: Path) -> None:

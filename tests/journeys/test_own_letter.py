@@ -166,7 +166,7 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path,
     sakura.opens(f"/rounds/{round_.id}")
     sakura.clicks("All files")
     sakura.waits_for("Letter (PDF")
-    letter = sakura.downloads("Letter (PDF", "Public edition", tmp_path)
+    letter = sakura.downloads("Download letter (PDF)", tmp_path)
 
     command = [require_program("pdftotext"), "-layout", letter, "-"]
     text = " ".join(subprocess.run(command, capture_output=True, text=True, check=True).stdout.split())

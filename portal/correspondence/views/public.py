@@ -22,6 +22,7 @@ from portal.drafting.views.letters import send_image
 from portal.letters import embargo, press_text
 from portal.letters import service as letters
 from portal.letters.dto import PublicLetterPage
+from portal.letters.file_names import build_file_name
 from portal.letters.record.schedule import write_schedule
 from portal.letters.verification.service import count_verification
 from portal.signoffs.sign_on.links import SignOnLinkView, find_public_link
@@ -125,10 +126,11 @@ def letter_works(reference: str) -> ResponseReturnValue:
 @public(bp, "/letters/<reference>/letter.public.pdf")
 def letter_pdf(reference: str) -> ResponseReturnValue:
     """Download the sealed PDF of a published letter's public edition, or its ``thumbnail``."""
-    digest, files = _get_published_letter(reference).edition.file_digest, current_installation().files
+    edition = _get_published_letter(reference).edition
+    digest, files = edition.file_digest, current_installation().files
     if "thumbnail" in request.args:
         return send_thumbnail(digest, lambda: files.get(digest))
-    return make_download_response(files.get(digest), f"{reference}.public.pdf", "application/pdf")
+    return make_download_response(files.get(digest), build_file_name(edition.projection), "application/pdf")
 
 
 @public(bp, "/letters/<reference>/press")

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
+from portal.letters.file_names import build_file_name
 from portal.letters.installation import Installation
 from portal.letters.models import Edition, Issue
 from portal.letters.register.readers import is_withheld_from
@@ -56,5 +57,5 @@ def resolve_download(session: Session, act: Actor, *, token: str, house: Install
     edition = (
         "addressee" if request.member_id in list_addressee_edition_readers(session, issue_id) else "public"
     )
-    name = f"{issue.reference}.{edition}.pdf"
-    return name, session.get_one(Edition, (issue_id, edition)).file_digest
+    row = session.get_one(Edition, (issue_id, edition))
+    return build_file_name(row.projection), row.file_digest

@@ -8,7 +8,9 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.letters.dto import EditionView
+from portal.letters.file_names import build_file_name
 from portal.letters.models import Issue, IssueState
+from portal.letters.record.editions import is_confidential
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register.emails import build_letter_context, iter_recipients
 from portal.letters.register.readers import list_signatory_ids
@@ -23,7 +25,11 @@ from portal.signoffs.sign_on.links import is_link_open
 
 def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable[EditionView]) -> None:
     """Queue one email per recipient, with the fullest edition that the recipient may read attached."""
-    digests = {edition.edition: edition.file_digest for edition in editions}
+    views = {view.edition: view for view in editions}
+    attachments = {
+        name: outbox.MailAttachment(build_file_name(view.projection), "application/pdf", view.file_digest)
+        for name, view in views.items()
+    }
     signatory_ids = {signatory["member"] for signatory in list_all_named(issue.record)}
     readers = list_addressee_edition_readers(session, issue.id)
     # A member can be merged before the letter is sealed. Only the merge target's users inherit its access.
@@ -37,13 +43,13 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     for member_id, recipient in iter_recipients(session, issue.round_id):
         by_link = isinstance(recipient, RequestedSigner)
         is_entitled = member_id is None or member_id in (readers if by_link else merged_readers)
-        edition = "addressee" if is_entitled and "addressee" in digests else "public"
+        edition = "addressee" if is_entitled and "addressee" in views else "public"
         is_signatory = member_id in (current_ids if by_link else merged_ids)
         is_withheld = member_id is not None and not is_signatory and issue.published_at is None
-        file_name = f"{issue.reference}.{edition}.pdf"
         context = {
             **build_letter_context(issue, recipient),
             "edition": "" if is_withheld else edition,
+            "is_confidential": is_confidential(views[edition].projection),
             "is_withheld": is_withheld,
             "can_rejoin": member_id in left_out_ids,
             "signatory_id": member_id if is_signatory else None,
@@ -52,7 +58,7 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
             "has_signed": member_id in signatory_ids,
             "signature_request_id": recipient.id if by_link else None,
         }
-        files = [] if is_withheld else [outbox.MailAttachment(file_name, "application/pdf", digests[edition])]
+        files = [] if is_withheld else [attachments[edition]]
         emails.append(
             CompanyEmail(f"letters/issued:{issue.id}:{recipient.id}", recipient, context, attachments=files)
         )

@@ -20,6 +20,7 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting.text.document import Document
+from portal.letters.file_names import build_file_name
 from portal.letters.installation import Installation
 from portal.letters.issuance.approval import DraftTerms
 from portal.letters.issuance.snapshot import build_expected_issuers, complete_delivery
@@ -71,21 +72,21 @@ def render_draft(act: Actor, *, round_id: str, edition: str, house: Installation
     officers must not sign what cannot be issued.
     """
     edition_kind = _parse_edition(edition)
-    record, works, revision = db.read(_build_draft_record, act, round_id=round_id, house=house)
+    record, works = db.read(_build_draft_record, act, round_id=round_id, house=house)
     projection, schedule = editions.project_record(record, edition_kind, works)
     pdf = render_letter_pdf(
         projection, schedule, images.load_record_images(projection, house.files.get), house.files.get
     )
-    return DraftPdf(pdf, f"draft.revision-{revision}.{projection['edition']}.pdf")
+    return DraftPdf(pdf, build_file_name(projection))
 
 
 def _build_draft_record(
     session: Session, act: Actor, *, round_id: str, house: Installation
-) -> tuple[Mapping[str, Any], list[records.ScheduledWork], int]:
+) -> tuple[Mapping[str, Any], list[records.ScheduledWork]]:
     snapshot = preview_issuance(session, act, round_id=round_id)
     checked = preflight.check_snapshot(session, act, snapshot, house)
     reject_blocking(finding for finding in checked.findings if finding.code not in _HARMLESS_IN_DRAFTS)
-    return checked.record, checked.works, snapshot.revision_number
+    return checked.record, checked.works
 
 
 def _parse_edition(name: str) -> records.EditionKind:
@@ -109,9 +110,7 @@ def enqueue_draft(session: Session, act: Actor, *, round_id: str, edition: str) 
         act,
         kind=DRAFT_TASK,
         key=f"{DRAFT_TASK}:{round_id}:{edition_kind}",
-        title=msg("Draft letter, recipient edition (PDF)")
-        if edition_kind is records.EditionKind.addressee
-        else msg("Draft letter, public edition (PDF)"),
+        title=msg("Draft letter"),
         steps=(TaskStep(msg("Generate draft PDF"), 1),),
         payload={"round_id": round_id, "edition": edition_kind.value},
         onward=NextLink(f"/rounds/{round_id}", msg("Back to letter")),

@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import select_open_count
-from portal.letters.record.editions import list_edition_works, list_editions
+from portal.letters.record.editions import editions_differ, list_edition_works, list_editions
 from portal.letters.record.schema import Consent, EditionKind, ScheduledWork
 from portal.signoffs.dto import IssuanceSnapshot, RollLine
 from portal.signoffs.quorum.evaluation import Tally, VoteChoice
@@ -72,6 +72,7 @@ class LetterContents:
     """The supporters that signed an earlier text but not this one."""
     deferred: tuple[RollLine, ...] = ()
     """The members and supporters whose signatures are left for the next supplement."""
+    editions_differ: bool = True
 
 
 def count_contents(
@@ -96,6 +97,7 @@ def count_contents(
         sign_on_requests=session.scalar(select_pending_count(original_id)) or 0,
         awaited_supporters=tuple(supporter.line for supporter in awaited),
         deferred=tuple(get_roll_line(session, frozen.round_id, member_id) for member_id in deferred_ids),
+        editions_differ=editions_differ(record, listed),
     )
 
 

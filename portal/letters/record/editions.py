@@ -49,6 +49,13 @@ def list_editions(record: Mapping[str, Any]) -> tuple[EditionKind, ...]:
     return (EditionKind.public,) if is_statement(record["addressee"]) else tuple(EditionKind)
 
 
+def is_confidential(projection: Mapping[str, Any]) -> bool:
+    """Return whether an edition shows more than the public one. Before layout 9, any recipient's may."""
+    return projection["edition"] != EditionKind.public and (
+        projection["layout"] < 9 or bool(projection.get("confidential"))
+    )
+
+
 def filter_edition_works(
     edition: EditionKind, signatories: Sequence[Signatory], works: Iterable[ScheduledWork]
 ) -> list[ScheduledWork]:

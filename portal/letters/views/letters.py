@@ -29,10 +29,12 @@ from portal.core.permissions import Permission
 from portal.identity.views.security import resolve_link_token
 from portal.letters import press_text, service, supplements
 from portal.letters.bundles import tasks as bundle_tasks
+from portal.letters.file_names import build_file_name
 from portal.letters.issuance import cancellation, download_links, preview
 from portal.letters.issuance import service as issuance
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record import images
+from portal.letters.record.editions import is_confidential
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
 from portal.letters.register import certificates, withdrawals
 from portal.letters.verification import service as verification
@@ -47,6 +49,8 @@ from portal.web.forms import Form, StepUpForm
 from portal.web.installation import current_installation
 from portal.web.page_pictures import send_thumbnail
 from portal.web.responses import flash_and_redirect
+
+bp.add_app_template_test(is_confidential, "confidential")
 
 
 class IssueForm(StepUpForm):
@@ -172,6 +176,7 @@ def _render_issue_page(
         edition
         for edition in issue.editions
         if db.read(service.may_read_edition, act, issue_id, edition.edition)
+        and (edition.edition == "public" or issue.editions_differ)
     ]
     withdrawn, quorum_holds = (
         db.read(withdrawals.list_withdrawal_details, act, issue_id=issue_id) if act.is_staff else ((), True)
@@ -300,7 +305,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
     """
     view, projection = db.read(service.get_edition, current_actor(), issue_id=issue_id, name=edition)
     reference, files = projection["reference"], current_installation().files
-    stem = f"{reference}.{edition}"
+    stem = build_file_name(projection, suffix="")
     match kind:
         case "letter.pdf" if "thumbnail" in request.args:
             return send_thumbnail(view.file_digest, lambda: files.get(view.file_digest))

@@ -211,7 +211,7 @@ def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app
     issue_letter(app, scenario, days=90)
     path = build_download_context(installation, dict(list_mail("letters/issued"))[EMAIL])["download_path"]
     arguments = {"token": path.removeprefix("/download/"), "house": installation}
-    assert db.read(resolve_download, anonymous_actor(days=91), **arguments)[0].endswith(".public.pdf")
+    assert db.read(resolve_download, anonymous_actor(days=91), **arguments)[0].endswith(".pdf")
     send_request(scenario, "successor@company.example")
     with pytest.raises(NotFound):
         db.read(resolve_download, anonymous_actor(days=91), **arguments)

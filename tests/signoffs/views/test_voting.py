@@ -71,7 +71,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     page = site.get(officer, f"/rounds/{round_id}")
     for expected in (
         "Countersign",
-        "Preview recipient edition (PDF, confidential)",
+        "Preview letter (PDF)",
         "2 of 3 signed",
         "Officer 0, President",
         "株式会社第0社",
@@ -81,7 +81,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     for edition in ("addressee", "public"):
         pdf = site.client(officer).get(f"/rounds/{round_id}/draft/{edition}")
         assert pdf.data.startswith(b"%PDF-")
-        assert f"draft.revision-1.{edition}.pdf" in pdf.headers["Content-Disposition"]
+        assert edition not in pdf.headers["Content-Disposition"]
     assert site.client(site.member(0)).get(f"/rounds/{round_id}/draft/public").status_code == 403
     site.post(officer, f"/rounds/{round_id}/countersign", page=f"/rounds/{round_id}")
     page = site.get(officer, f"/rounds/{round_id}")

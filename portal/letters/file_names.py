@@ -1,0 +1,34 @@
+"""Name a letter's downloads and email attachments. The API, bundles and rehearsals use fixed names."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from portal.core.i18n.messages import get_localized_text, msg
+from portal.letters.record.editions import is_confidential
+
+_SEPARATORS: Final = re.compile(r'[\s<>:"/\\|?*%;]+')
+"""White space, and the characters that Windows forbids or that clients misread in a header."""
+_MAX_SUBJECT_BYTES: Final = 90
+
+
+def build_file_name(projection: Mapping[str, Any], suffix: str = ".pdf") -> str:
+    """Return a name such as ``FCA-2026-0001 Use of our works (confidential).pdf`` for an edition.
+
+    It is in the letter's main language, so that every reader's copy has the same name.
+    """
+    language = projection.get("prevails") or projection["languages"][0]
+    subject = _SEPARATORS.sub(" ", get_localized_text(projection["subject"], language))
+    subject = _shorten("".join(filter(str.isprintable, subject)).strip())
+    name = f"{projection['reference'] or msg('Draft').render(language)} {subject}".rstrip(" .,")
+    if is_confidential(projection):
+        name = msg("%(name)s (confidential)", name=name).render(language)
+    return name + suffix
+
+
+def _shorten(subject: str) -> str:
+    """Cut a long subject, without splitting a word in Latin letters."""
+    start = subject.encode()[:_MAX_SUBJECT_BYTES].decode(errors="ignore")
+    return subject if start == subject else re.sub(r" [!-\u024f]*$", "", start)
