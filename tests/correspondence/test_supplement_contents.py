@@ -5,7 +5,6 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core import layouts
-from portal.letters.register import queries
 from portal.letters.verification import service as verification
 from portal.works import service as works
 from tests.correspondence.issued_letter import IssuedLetterFixture
@@ -66,7 +65,14 @@ def test_supplement_names_remaining_issuers_and_omits_a_comparison_without_match
     assert verification.check_upload(pdf, house=issued.installation).genuine
 
 
-def test_supplement_in_layout_6_records_no_issuers(database, tmp_path, monkeypatch):
-    monkeypatch.setattr(layouts, "CURRENT", 6)
-    original = {"reference": issue_joint_letter(tmp_path).letter.reference}
-    assert "issuers" not in db.fetch(queries.describe_supplemented_letter, original)
+def test_new_supplement_to_a_letter_in_layout_6_is_short_and_records_no_issuers(
+    database, tmp_path, monkeypatch
+):
+    with monkeypatch.context() as patch:
+        patch.setattr(layouts, "CURRENT", 6)
+        issued = issue_joint_letter(tmp_path)
+    supplement = issued.issue_supplement(4)
+    pdf, text = issued.read_pdf(supplement)
+    assert "The signatory below has joined our letter" in text
+    assert "issuers" not in supplement.editions[0].projection["supplements"]
+    assert verification.check_upload(pdf, house=issued.installation).genuine

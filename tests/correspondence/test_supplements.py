@@ -50,7 +50,7 @@ def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issue
     printed = strip_whitespace(
         extract_pdf_text(issued.installation.files.get(second.editions[1].file_digest))
     )
-    assert strip_whitespace("joining: 2. Withdrawn so far: 1. Total as of this supplement: 4.") in printed
+    assert strip_whitespace("now signed by 4 members. This excludes one that has withdrawn.") in printed
     assert "Company4" not in printed
     # The public sees only that a supplement exists until it is published, which must follow its letter.
     assert (issued.get_addenda("addressee").total, issued.get_addenda().total) == (4, 2)

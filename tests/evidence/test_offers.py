@@ -8,6 +8,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.core import layouts
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.dashboard import member_merge
@@ -265,7 +266,8 @@ def test_company_is_told_of_its_offered_title_only_after_the_code(case_without_l
 
 
 @pytest.mark.integration
-def test_supplement_keeps_a_title_that_its_letter_shows_and_hides_one_that_it_does_not(case_without_lists):
+def test_supplement_in_layout_8_shows_only_the_titles_that_its_letter_shows(case_without_lists, monkeypatch):
+    monkeypatch.setattr(layouts, "CURRENT", 8)
     case = case_without_lists
     for member, title in ((0, "Harbour Lights"), (1, OFFERED)):
         accept(case, offer(case, member=member, work=title, data=title.encode()))

@@ -7,6 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.core import layouts
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, StaleDataError
 from portal.letters import service as letters
@@ -365,3 +366,15 @@ def test_publishing_warns_of_names_if_only_a_supporter_is_named(case, is_late):
     case.seal()
     status = client_of(case.app, scenario.staff).get(f"/rounds/{case.original.id}")
     assert "the names of signatories that agreed" in status.text
+
+
+@pytest.mark.integration
+def test_deferred_signatures_keep_their_layout_across_an_upgrade(request, database, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(layouts, "CURRENT", 8)
+        busy = request.getfixturevalue("busy")
+    busy.seal()
+    busy.open_supplement()
+    assert (busy.seal(), busy.record["layout"]) == (["Company 2, Inc.", "Tide Guild"], 8)
+    busy.open_supplement()
+    assert busy.scenario.round.frame["layout"] == layouts.CURRENT

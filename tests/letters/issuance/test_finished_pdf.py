@@ -27,7 +27,7 @@ site = voting_site.site  # the fixture
 
 
 @pytest.mark.integration
-def test_previews_supplement_and_receipt_use_the_approved_file(site, tmp_path):
+def test_late_signer_approves_the_whole_file_and_the_supplement_cites_it(site, tmp_path):
     scenario, staff, house = site.scenario, site.scenario.staff, site.app.extensions["rensho-house"]
     digest = publish_pdf(staff, scenario.letter_id, make_pdf("Lower the fee."), house.files).document.pdf.file
     issued = issue_letter(site.app, scenario)
@@ -51,13 +51,14 @@ def test_previews_supplement_and_receipt_use_the_approved_file(site, tmp_path):
     edition = db.read(get_issue, staff, issue_id=issue.id).editions[0]
     db.run(log.sign_checkpoint, staff, key=house.log_key)
     supplement = house.files.get(edition.file_digest)
-    for data in (approval, draft, supplement):
-        assert data.startswith(house.files.get(digest))
-        assert "".join(read_pages(data)).count("Lowerthefee.") == 1
-    assert "DRAFT" in read_pages(approval)[0]
-    assert "Draftcopy" in read_pages(draft)[0]
-    assert f"Supplementtotheletter{issued.issue.reference},registeredon" in read_pages(supplement)[1]
-    assert f"Verificationno.:{issue.reference}Registeredon:" in read_pages(supplement)[1]
+    assert approval.startswith(house.files.get(digest))
+    assert "".join(read_pages(approval)).count("Lowerthefee.") == 1
+    assert "Draftcopy" in read_pages(approval)[0]
+    for data in (draft, supplement):
+        (page,) = read_pages(data)
+        assert f"ourletteronthissubject({issued.issue.reference})" in page
+        assert "Lowerthefee." not in page
+    assert edition.projection["pdf"]["file"] == digest
     (tmp_path / "supplement.pdf").write_bytes(supplement)
     assert check_file(tmp_path / "supplement.pdf", house=house).genuine
 

@@ -155,16 +155,22 @@ def test_public_signatory_that_misses_a_follow_up_stays_public(case):
 
 
 @pytest.mark.integration
-def test_supplement_does_not_ask_again(case):
+def test_supplement_asks_nothing_about_exhibits_and_leaves_them_visible(case):
     case.add_sentence(SENTENCE)
+    case.add_exhibit("Report by Company 2")
     case.add_exhibit("Report by Company 1")
     case.vote()
     issue = case.issue(keep=list_targets(case))
     case.scenario.letter_id = db.run(supplements.start_supplement, case.staff, issue_id=issue.id)
     case.open("1")
-    case.scenario.sign(2)
+    case.scenario.sign(2, consents=HIDDEN)
     assert case.list_questions() == []
-    assert "Report by" in case.project()
+    assert "Report by" not in case.project()
+    page = case.read_as(2)
+    assert "Report by Company 1" in page
+    assert "An exhibit may mention" not in page
+    case.issue()
+    assert "Report by Company 1" in case.read_as(2)
 
 
 @pytest.mark.integration
