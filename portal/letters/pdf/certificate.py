@@ -332,7 +332,9 @@ def _build_digests_table(letter: LayoutContext) -> TableBlock:
     ]
     if letter.layout >= 9:
         approved = (
-            label("approved_pdf_value", letter.main_language, **record["pdf"]) if "pdf" in record else ""
+            label("approved_pdf_value", letter.main_language, **record["pdf"])
+            if letter.uploaded_pages
+            else ""
         )
         fields += [("approved_pdf", approved), ("verify", record["verify_url"])]
     rows = [(multilingual_label(key, languages), value) for key, value in fields]

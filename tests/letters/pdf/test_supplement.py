@@ -24,7 +24,7 @@ def read_pages(projection, schedule=b"", **original):
 
 def build_example(name, count):
     projection, schedule = build_example_projection(_build_example(name), DAY, SIGNED_AT)
-    projection["signatories"] = {"total": count, "named": projection["signatories"]["named"][:count]}
+    projection["signatories"] = {"total": count, "named": (projection["signatories"]["named"] * 2)[:count]}
     return projection, schedule
 
 

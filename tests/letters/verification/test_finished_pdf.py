@@ -228,3 +228,12 @@ def test_appended_pages_use_the_paper_of_the_upload(uploaded, setting, width):
     record = projection | {"paper": setting, "pdf": projection["pdf"] | {"paper": uploaded}}
     with pypdfium2.PdfDocument(render(record, schedule)) as pdf:
         assert round(pdf.get_page_size(2)[0]) == width
+
+
+@pytest.mark.parametrize("cited", [APPROVED, OTHER], ids=["approved", "other"])
+def test_supplement_is_genuine_only_if_it_cites_the_approved_file(cited):
+    projection, schedule = project()
+    original = {"reference": "FCA-2026-0000", "date": "2026-11-01", "before": 2, "withdrawn": 0}
+    projection = projection | {"supplements": original, "exhibits": [], "pdf": project(cited)[0]["pdf"]}
+    data = seal(render(projection, schedule))
+    assert verify(data, projection, schedule).genuine is (cited is APPROVED)

@@ -20,6 +20,7 @@ from portal.letters.pdf.v5.schedule import layout_list_annex, layout_schedule
 from portal.letters.pdf.v5.signatories import layout_signatories
 from portal.letters.pdf.v5.signature import layout_signature_block
 from portal.letters.pdf.v5.text import TextLayout
+from portal.letters.pdf.v5.verification_line import add_verification_line
 from portal.letters.record.schedule import ScheduleRow
 from portal.letters.record.supporters import count_supporters, list_all_named
 from portal.lib.pdf.page_balance import paginate_balanced
@@ -112,9 +113,12 @@ def _layout_signed_text(letter: LayoutContext, *, has_works: bool) -> Iterator[F
         yield TextLayout(tag).build_plain_paragraph(_compose_paragraph(letter, tag, has_works=has_works))
     if closing:
         yield text.build_closing(closing)
-    yield from layout_signature_block(cover, language)
-    yield from layout_signatories(cover, language)
-    yield from layout_cc(cover, language)
+    ending = (
+        *layout_signature_block(cover, language),
+        *layout_signatories(cover, language),
+        *layout_cc(cover, language),
+    )
+    yield from add_verification_line(cover, language, ending)
 
 
 def _choose_greetings(letter: LayoutContext, text: LetterText, language: str) -> tuple[str, str]:
