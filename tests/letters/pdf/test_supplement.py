@@ -41,6 +41,7 @@ def test_twelve_names_fit_on_one_page_before_the_schedule(name, language):
     assert (
         list_missing(first, *names, "FCA-2026-0000", "signed by 36 members", projection["verify_url"]) == []
     )
+    assert ("Nodeadlineisextended" in first) is (name != "general")
     assert "withdrawn" not in first.lower()
     assert ["AnnexA:" in page for page in rest[:1]] == [True] * bool(schedule)
 

@@ -22,6 +22,7 @@ from portal.letters.pdf.v5.signature import layout_signature_block
 from portal.letters.pdf.v5.text import TextLayout
 from portal.letters.pdf.v5.verification_line import add_verification_line
 from portal.letters.record.schedule import ScheduleRow
+from portal.letters.record.schema import iter_blocks
 from portal.letters.record.supporters import count_supporters, list_all_named
 from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import FlowBlock, PageBreak
@@ -30,7 +31,7 @@ _MAX_NAMES_ON_ONE_PAGE: Final = 12
 _SPACINGS: Final = (1.0, 0.6)
 """Factors for the space between blocks."""
 _LABELS: Final = {
-    "subject": {"en": "Additional signatories: {subject}", "ja": "{subject}（賛同者の追加）"},
+    "subject": {"en": "{subject} (additional signatories)", "ja": "{subject}（賛同者の追加）"},
     "letter": {"en": "letter", "ja": "書面"},
     "statement": {"en": "statement", "ja": "声明"},
     "dated": {"en": "our {document} of {date} ({reference})", "ja": "{date}付け{document}（{reference}）"},
@@ -55,6 +56,7 @@ _LABELS: Final = {
     },
     "withdrawn_one": {"en": "This excludes one that has withdrawn."},
     "works": {"en": "Annex\u00a0A lists the additional works.", "ja": "追加の作品は、別紙Aのとおりです。"},
+    "deadline": {"en": "No deadline is extended.", "ja": "期限も延長しません。"},
     "unchanged": {
         "en": "The {document} is otherwise unchanged.",
         "ja": "同{document}の内容に変更はありません。",
@@ -128,8 +130,10 @@ def _choose_greetings(letter: LayoutContext, text: LetterText, language: str) ->
     if letter.is_statement:
         return "", ""
     own = {block.kind: block.text for part in text.body for block in part.blocks if text.language == language}
-    closing = "Sincerely," if is_american(letter) else "Yours faithfully,"
-    return own.get(BlockKind.salutation, ""), own.get(BlockKind.closing, closing)
+    person = letter.get_localized(letter.record["addressee"].get("person"), language)
+    salutation = f"Dear {person or 'Sir or Madam'},"
+    closing = "Sincerely," if is_american(letter) else f"Yours {'sincerely' if person else 'faithfully'},"
+    return own.get(BlockKind.salutation, salutation), own.get(BlockKind.closing, closing)
 
 
 def _compose_paragraph(letter: LayoutContext, language: str, *, has_works: bool) -> str:
@@ -149,6 +153,8 @@ def _compose_paragraph(letter: LayoutContext, language: str, *, has_works: bool)
     if has_works:
         sentences.append(_label("works", language))
     sentences.append(_label("unchanged", language, document=_label(letter.noun, language)))
+    if any(block.get("deadline") for block in iter_blocks(letter.record)):
+        sentences.append(_label("deadline", language))
     return ("" if language == "ja" else " ").join(sentences)
 
 
