@@ -145,7 +145,8 @@ class RichTextBlock(TextBlock):
             for piece, runs in self._parts[number]:
                 if piece.note is not None:
                     piece.note.parent = lambda _: node
-                right = left + (total_width(runs) + extra * count_stretchable_glyphs(runs)) * self.size / 1000
+                stretch = extra * count_stretchable_glyphs(runs) if extra else 0.0
+                right = left + (total_width(runs) + stretch) * self.size / 1000
                 element = (
                     node.add("Link") if piece.link else node if piece.note is None else node.add("Reference")
                 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import unicodedata
+from functools import lru_cache
 
 from portal.lib.pdf.text import sequences
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter
@@ -54,6 +55,7 @@ def check_printable(text: str) -> None:
             raise UnprintableTextError(text, char)
 
 
+@lru_cache(4096)
 def is_full_width(char: str) -> bool:
     """Return whether a character is full-width: an ideograph, kana or a full-width form."""
     return unicodedata.east_asian_width(get_stand_in(char)) in "WF"

@@ -39,7 +39,7 @@ class Glyph:
 
     def widen(self, more: int) -> Glyph:
         """Return this glyph with its advance increased by *more*."""
-        return Glyph(self.gid, self.text, self.advance + more, self.dx, self.dy)
+        return _get_shared_glyph(self.gid, self.text, self.advance + more, self.dx, self.dy)
 
 
 _get_shared_glyph = lru_cache(2048)(Glyph)
