@@ -53,7 +53,7 @@ def test_late_signer_approves_the_whole_file_and_the_supplement_cites_it(site, t
     supplement = house.files.get(edition.file_digest)
     assert approval.startswith(house.files.get(digest))
     assert "".join(read_pages(approval)).count("Lowerthefee.") == 1
-    assert "Draftcopy" in read_pages(approval)[0]
+    assert "DRAFT" in read_pages(approval)[0]
     for data in (draft, supplement):
         (page,) = read_pages(data)
         assert f"ourletteronthissubject({issued.issue.reference})" in page
