@@ -3,7 +3,7 @@
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.correspondence import email_outcomes
 from portal.correspondence.demand_status import Assessment
-from portal.correspondence.models import DeliveryChannel
+from portal.correspondence.models import DeliveryChannel, DeliveryState
 from portal.notifications import outbox
 
 CHANNEL_LABELS: dict[str, LazyMessage] = {
@@ -14,6 +14,14 @@ CHANNEL_LABELS: dict[str, LazyMessage] = {
     DeliveryChannel.web_form: msg("Upload or web form"),
     DeliveryChannel.email: msg("Email"),
     DeliveryChannel.agent: msg("Service on an agent"),
+}
+DELIVERY_LABELS: dict[str, LazyMessage] = {
+    DeliveryState.prepared: msg("Prepared"),
+    DeliveryState.queued: msg("Queued"),
+    DeliveryState.test_inbox: msg("In test inbox"),
+    DeliveryState.dispatched: msg("Sent"),
+    DeliveryState.confirmed: msg("Delivery confirmed"),
+    DeliveryState.failed: msg("Delivery failed"),
 }
 ASSESSMENT_LABELS: dict[str, LazyMessage] = {
     Assessment.met: msg("Met"),

@@ -20,6 +20,7 @@ from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
+from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.dashboard.status_page import get_round_status_page
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.follow_ups import create_follow_up_letter
@@ -336,6 +337,7 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     db.run(evidence.add_exhibit, scenario.staff, **scope, **clip, files=house.files)
     add_private_entries(issued)
     deliver(issued)
+    issued.run(send_letter, email=LetterEmail(["legal@labs.example"], note="Please read this."), house=house)
     make_worker(house).drain(NEXT_MORNING)
     files = collect(scenario.staff)
     assert b"Minutes" in [files[path]() for path in files if path.startswith("correspondence/")]
@@ -347,6 +349,9 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     reference, chronology = issued.letter.reference, files["chronology.en.txt"]().decode()
     assert f"2026-11-22 07:30  Signature withdrawn from {reference}\n    Company 1" in chronology
     assert b'"decision": "withdraw"' in files[f"{reference}/association/answers/{withdrawal.id}.json"]()
+    assert files[f"{reference}/association/answers/{withdrawal.id}.pdf"]().startswith(b"%PDF")
+    email = files[f"{reference}/association/cover-email-1.txt"]().decode()
+    assert re.search(r"To: legal@labs.example\n.*\nStatus: .+\n\nPlease read this.", email)
     assert f"[Voided: Wrong case] Response to {reference}" in chronology
     (mandate,) = json.loads(files["mandates.json"]())
     assert mandate["evidence"]["person"]["id"] == issued.member(0).person_id

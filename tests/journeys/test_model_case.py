@@ -47,27 +47,17 @@ LETTERS = {
         2026年11月16日、会員3社を代表して、Example Motion Labs, Inc.宛ての書簡{FIRST}
         2026年12月24日、会員3社を代表して、Example Motion Labs, Inc.宛ての書簡{SECOND}""",
 }
-HISTORY = {
+EXCHANGES = {
     "en": f"""
-        16 November 2026: {FIRST} issued
         16 November 2026: {FIRST} sent
         19 November 2026: {FIRST} delivered
-        20 November 2026: {FIRST} published
         3 December 2026: Response to {FIRST} received (Demand 2: Partly met; Demand 3: Rejected by recipient)
-        24 December 2026: {SECOND} issued
         24 December 2026: {SECOND} sent""",
     "ja": f"""
-        2026年11月16日 {FIRST}を発行
         2026年11月16日 {FIRST}を発送
         2026年11月19日 {FIRST}が到達
-        2026年11月20日 {FIRST}を公開
         2026年12月3日 {FIRST}への回答を受領（要望事項2：一部履行、要望事項3：拒否）
-        2026年12月24日 {SECOND}を発行
         2026年12月24日 {SECOND}を発送""",
-}
-EXCHANGES = {
-    language: re.sub(r"\n.*(?:issued|published|を発行|を公開)", "", lines)
-    for language, lines in HISTORY.items()
 }
 COMPLAINT = {
     "en": "16 November 2026\n30 September 2026\ngenerates video\n2 October 2026\nArticle 30-4\n2 October 2026",
@@ -295,7 +285,7 @@ def _check_drafts(case: ModelCase) -> None:
     for purpose, parts, named in (
         ("regulator", (TODAY, COMPLAINT, LETTERS, EXCHANGES, OUTCOMES, ENCLOSURES), [NAMED]),
         ("statement", (TODAY, COMPLAINT, LETTERS, EXCHANGES, OUTCOMES), [NAMED]),
-        ("terms", (TODAY, HISTORY), [NAMED, DISCREET]),
+        ("terms", (TODAY,), [NAMED, DISCREET]),
     ):
         with zipfile.ZipFile(io.BytesIO(case.download_draft(purpose))) as docx:
             text = normalize_text("|".join(lxml.etree.fromstring(docx.read("word/document.xml")).itertext()))

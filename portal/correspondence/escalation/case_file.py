@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from functools import partial
+from functools import cache, partial
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -17,9 +17,10 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual
 from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.chronology import CaseEvent, Chronology, get_chronology
-from portal.correspondence.dto import Attachment
+from portal.correspondence.dto import Attachment, DeliveryView
 from portal.correspondence.escalation import mandates, narrative
 from portal.correspondence.escalation.documents import LANGUAGES
+from portal.correspondence.labels import DELIVERY_LABELS
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters.bundles import archive
@@ -32,6 +33,7 @@ from portal.signoffs import tally
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.offline.queries import get_offline_answer
 from portal.signoffs.receipts.labels import ANSWER_LABELS
+from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.rounds.deferral import get_deferrals
 from portal.tasks import service as tasks
 from portal.tasks.service import (
@@ -59,7 +61,7 @@ def enqueue_case_file(session: Session, act: Actor, *, campaign_id: str) -> str:
         key=f"{CASE_FILE_TASK}:{campaign_id}",
         title=msg("Litigation bundle"),
         steps=(
-            TaskStep(msg("Collect files"), 1),
+            TaskStep(msg("Collect files"), 4, ProgressUnit.files),
             TaskStep(msg("Create ZIP file"), 4, ProgressUnit.files),
         ),
         payload={"campaign_id": campaign_id},
@@ -76,7 +78,10 @@ def make_case_file_handler(house: Installation) -> TaskHandler:
     def export_case_file(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
         paths = db.read(_collect_files, act, campaign_id=payload["campaign_id"], house=house)
-        sums = [f"{digest_bytes(paths[path]()).removeprefix('sha256:')}  {path}\n" for path in sorted(paths)]
+        sums = []
+        for path in sorted(paths):
+            sums.append(f"{digest_bytes(paths[path]()).removeprefix('sha256:')}  {path}\n")
+            progress(len(sums), len(paths))
         paths["SHA256SUMS"] = "".join(sums).encode
         progress.step(1)
         data = archive.build_zip(paths, act.at, progress)
@@ -97,8 +102,16 @@ def _collect_files(
     chronology = get_chronology(session, act, campaign_id=campaign_id, zone=zone)
     paths: dict[str, bundle_tasks.Fetch] = {}
     answers = []
-    for issue in (entry.issue for entry in chronology.view.issues):
-        folder = archive.sanitize_file_name(issue.reference)
+    for entry in chronology.view.issues:
+        issue, folder = entry.issue, archive.sanitize_file_name(entry.issue.reference)
+        emails = (
+            _format_cover_email(one, chronology.zone, act.language)
+            for one in entry.deliveries
+            if one.cover_note
+        )
+        paths |= {
+            f"{folder}/association/cover-email-{n}.txt": text.encode for n, text in enumerate(emails, 1)
+        }
         *_, bundle_paths = bundle_tasks.collect_bundle_files(session, act, issue_id=issue.id, house=house)
         paths |= {f"{folder}/{path}": fetch for path, fetch in bundle_paths.items()}
         # The letter's own bundle has only the answers that counted when it was sealed.
@@ -106,6 +119,13 @@ def _collect_files(
         for signoff in tally.list_signoff_history(session, issue.round_id):
             path = f"{folder}/association/answers/{signoff.id}.json"
             paths[path] = partial(archive.dump_json, receipts[signoff.id])
+            # Unlike the round's receipts, this one says if the answer was voided.
+            if proof := signoffs.get_proof_document(
+                session, act, signoff_id=signoff.id, vkey=house.log_key.vkey
+            ):
+                paths[path.removesuffix(".json") + ".pdf"] = cache(
+                    partial(render_receipt_pdf, proof, act.language)
+                )
             answers.append(_describe_answer(session, act, issue, signoff, path))
     answers.sort(key=lambda event: event.at)
     if records := mandates.list_mandate_records(session, act, campaign_id=campaign_id):
@@ -133,6 +153,20 @@ def _collect_files(
             _format_events(answers, chronology.zone, language)
         ).encode
     return paths
+
+
+def _format_cover_email(email: DeliveryView, zone: ZoneInfo, language: str) -> str:
+    """Return one address's copy of a cover email as text, with the state of its delivery."""
+    state = DELIVERY_LABELS[email.state]
+    if email.void_reason is not None:
+        state = msg("[Voided: %(reason)s] %(event)s", reason=email.void_reason, event=state)
+    return (
+        f"Date: {email.prepared_at.astimezone(zone):%Y-%m-%d %H:%M %z}\n"
+        f"{'Cc' if email.is_copy else 'To'}: {email.to_text}\n"
+        f"Subject: {email.subject}\n"
+        f"Status: {state.render(language)}\n\n"
+        f"{email.cover_note}\n"
+    )
 
 
 def _describe_answer(

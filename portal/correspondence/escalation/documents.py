@@ -248,7 +248,7 @@ def build_term_sheet(case: EscalationCase, mandators: Sequence[Text]) -> Documen
     terms = _TERMS if case.from_template else (_GENERAL_SCOPE, *_TERMS[3:])
     parts = [
         (msg("Parties"), [parties, *map(multilingual_message, mandators)]),
-        *_build_background(case, with_letters=False),  # A mandate does not reveal who signed.
+        _build_product_part(case),
         *terms,
     ]
     return _build_document(case, msg("Term sheet for a licence to %(addressee)s", **case.placeholders), parts)
@@ -436,17 +436,19 @@ def _build_complaint_part(case: EscalationCase, *, in_full: bool = False) -> Doc
     return msg("Our complaint"), [introduction, *quotations] if quotations else []
 
 
-def _build_background(case: EscalationCase, *, with_letters: bool = True) -> list[DocumentPart]:
+def _build_product_part(case: EscalationCase) -> DocumentPart:
     letters = case.letters or [case]
     products = {str(each.brief.product.names): each.brief.product.names for each in letters if each.brief}
-    summaries = [_join(_build_summary_part(letter)[1]) for letter in letters if with_letters]
+    return msg("Product concerned"), [multilingual_message(names) for names in products.values()]
+
+
+def _build_background(case: EscalationCase) -> list[DocumentPart]:
+    summaries = [_join(_build_summary_part(letter)[1]) for letter in case.letters or [case]]
+    events = iter_history(case.chronology, exchanges_only=True, record=case.letter)
     return [
-        (msg("Product concerned"), [multilingual_message(names) for names in products.values()]),
+        _build_product_part(case),
         (msg("Our correspondence"), summaries),
-        (
-            msg("Course of events"),
-            list(iter_history(case.chronology, exchanges_only=with_letters, record=case.letter)),
-        ),
+        (msg("Course of events"), list(events)),
     ]
 
 

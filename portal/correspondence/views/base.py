@@ -14,6 +14,7 @@ from portal.campaigns.sharing import is_hidden
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.correspondence.dto import DeliveryView, ResponseView
+from portal.correspondence.labels import DELIVERY_LABELS
 from portal.correspondence.models import DeliveryState, InquiryState
 from portal.correspondence.service import Attachment
 from portal.letters.register.queries import get_issue_row
@@ -37,12 +38,7 @@ STATE_TONES = {
     InquiryState.answered: "good",
 }
 STATE_LABELS = {
-    DeliveryState.prepared: msg("Prepared"),
-    DeliveryState.queued: msg("Queued"),
-    DeliveryState.test_inbox: msg("In test inbox"),
-    DeliveryState.dispatched: msg("Sent"),
-    DeliveryState.confirmed: msg("Delivery confirmed"),
-    DeliveryState.failed: msg("Delivery failed"),
+    **DELIVERY_LABELS,
     InquiryState.open: msg("Open"),
     InquiryState.forwarded: msg("Forwarded"),
     InquiryState.answered: msg("Answered"),
