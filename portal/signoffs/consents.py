@@ -1,7 +1,7 @@
 """The consents that a member gives with an approval, and their wording.
 
 The wording is frozen with its version and digest when a round opens. Each sign-off records the digest of the
-wording that was displayed. The mandate's wording is printed with the letter.
+wording that was displayed. The mandate's wording is in the letter's record.
 """
 
 from __future__ import annotations

@@ -54,8 +54,10 @@ RECORD_FACTS: Final = (
     "supporters",
     "works",
     "draft",
+    "evidence",
 )
 """The keys that `get_record_facts` takes from a record."""
+_EVIDENCE_KEYS: Final = ("mandate", "revision", "pdf", "schedule", "commitment", "log", "seal")
 MAX_FACTS: Final = 1_000_000
 """Maximum size of a record's facts, in characters of JSON. Thirty-six names take a few thousand."""
 ISSUED_ENTRY_KIND: Final = "letters:letter:issued"
@@ -217,6 +219,7 @@ def get_record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
         "total": projection["signatories"]["total"],
         "named": [signatory["names"] for signatory in projection["signatories"]["named"]],
         "works": projection["schedule"]["works"] if projection["schedule"] is not None else 0,
+        "evidence": {key: projection[key] for key in _EVIDENCE_KEYS if key in projection},
     }
     if supporters := count_supporters(projection):
         facts["supporters"] = supporters

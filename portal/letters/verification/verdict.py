@@ -118,6 +118,7 @@ class Verdict:
     ``date``, ``rehearsal``, ``draft`` (drafts only), ``association``, ``addressee``, ``total``, ``named``,
     ``works``, ``signer``, ``fingerprint``, ``signed_at``, ``timestamp``, ``log_origin``, ``log_index``,
     ``log_size``, ``reason`` (for the withdrawal) and ``supporters`` (their number, which ``total`` excludes).
+    ``evidence`` has the record's wording of authority, hashes and keys.
     ``obstacle`` is an `Obstacle`, if a step met one. For an *altered*, *unknown*, *draft* or *not checked*
     file, the facts from its record are under ``claimed`` instead. Anyone could have written them, so never
     present them as true.

@@ -385,7 +385,7 @@ def verify() -> ResponseReturnValue:
 
 @public(bp, "/verify/<reference>")
 def verify_reference(reference: str) -> ResponseReturnValue:
-    """Show the register entry for a reference. A letter's QR code links here."""
+    """Show the register entry for a reference. A letter prints this URL."""
     entry = verification.look_up_reference(current_actor(), reference)
     page = render_template(
         "letters/verify.html",

@@ -88,11 +88,12 @@ def test_preview_matches_the_issued_letter_except_number_signature_and_watermark
 
     def body(page):
         stamp = r"草案 / DRAFT|This is not a letter\..*?no seal\.|正式な書面ではありません。.*?ありません。"
+        line = r"Unsealed draft.*?change\.|Verify \S+ at \S+|20\d\d年\S+ \d\d:\d\d.*?あります。|本書\s*（FCA.*?/verify/\S+"
         reference = rf"{issue.reference}|Our reference:"
         signature = r"Signed electronically|電磁的方法により署名|Officer 0|\d+ \w+ 20\d\d|20\d\d年\d+月\d+日"
-        return re.sub(r"\s+", "", re.sub(f"{stamp}|{reference}|{signature}", "", page))
+        return re.sub(r"\s+", "", re.sub(f"{line}|{stamp}|{reference}|{signature}", "", page))
 
-    for old, new in zip(before[:-1], after[:-1], strict=True):
+    for old, new in zip(before, after, strict=True):
         assert sorted(body(old)) == sorted(body(new))  # The watermark changes Poppler's reading order.
 
 

@@ -76,7 +76,7 @@ def test_public_edition_has_only_the_number_of_an_addressee_only_exhibit():
     assert not find_hidden_mentions(record, schema.EditionKind.public)
     assert not lay_out(layout_exhibits, record)
     cited = lay_out(layout_exhibits, record, sections=build_sections("See Exhibit 2."))
-    assert cited[-1].text == "Exhibit 2 is provided to the addressee only."
+    assert cited[-1].text == "Exhibit 2 is not reproduced."
     assert "addressee_only" not in build_record()["exhibits"][0]
 
 

@@ -89,7 +89,7 @@ def test_american_letter_has_us_dates_numbered_paragraphs_and_signature_block():
         text="Summary.\n\n## Facts\n\nOne.\n\nTwo.\n\n1. Stop. [by 2026-12-18]",
         first="Dear Sir or Madam:",
         last="Sincerely,",
-        presentation={"numbered": True, "spelling": "us"},
+        presentation={"numbered": True, "spelling": "us", "signatories": "signers"},
         time_zone="Asia/Tokyo",
         contact={"name": "Ren Ito", "title": "Counsel", "email": "ren@fca.example"},
         countersignatures=[{**OFFICER, "typed": "A. Mori"}, OFFICER],
@@ -111,7 +111,7 @@ def test_the_prevailing_language_comes_first_and_each_text_is_signed():
     pages = read_pages({**RECORD, "prevails": "ja", "rehearsal": True, "countersignatures": [OFFICER]})
     english = next(number for number, page in enumerate(pages) if "Ourreference" in page)
     assert_in_order(pages[0], "2026年（令和8年）11月21日", "様", "理事長 森 葵", RECORD["subject"]["ja"])
-    assert_in_order(pages[english - 1], "日本語の正文が優先します。以上", "理事長 森 葵 2026年11月19日")
+    assert_in_order(pages[english - 1], "日本語の正文が優先します。以上", "理事長 森 葵 賛同会員")
     assert_in_order(pages[-1], f"Page {len(pages)} of", "the Japanese text prevails. For and on behalf of")
     assert "件名" not in pages[0]
     assert "令和" not in pages[english]

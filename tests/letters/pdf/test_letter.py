@@ -35,15 +35,12 @@ def iter_printed_strings(record):
         for section in record["sections"][language]:
             yield section["heading"]
             yield from (block["text"] for block in section["blocks"])
-        yield record["mandate"]["text"][language]
     for exhibit in record["exhibits"]:
         yield from (exhibit["url"], exhibit["sha256"].removeprefix("sha256:"))
         yield from (exhibit[key][language] for key in ("title", "note") for language in record["languages"])
     for officer in record["countersignatures"]:
-        yield officer["digest"]
         yield from (officer[key][language] for key in ("names", "title") for language in record["languages"])
-    yield from record["log"].values()
-    yield from (record["commitment"], record["verify_url"], record["revision"]["digest"])
+    yield record["verify_url"]
 
 
 @pytest.mark.integration
@@ -65,7 +62,7 @@ def test_pdf_contains_all_approved_text_unchanged(languages, tmp_path):
 
 def strip_headers_and_footers(text):
     """Remove page headers and footers, which interrupt a paragraph that spans two pages."""
-    prefixes = ("Page ", "Recipient edition", "宛先送付版", "FCA-2026-0001   ")
+    prefixes = ("Page ", "FCA-2026-0001   ")
     lines = [line for line in text.split("\n") if not line.startswith(prefixes)]
     return "\n".join(line for line in lines if not line.endswith("ページ"))
 
@@ -181,12 +178,11 @@ def test_no_heading_is_left_at_the_bottom_of_a_page():
 
 
 @pytest.mark.integration
-def test_every_page_shows_page_number_reference_and_edition():
+def test_every_page_shows_page_number_and_reference():
     pages = extract_pdf_pages(render_sample())
     for number, page in enumerate(pages, 1):
         assert f"Page {number} of {len(pages)}" in page or f"{number} / {len(pages)} ページ" in page
         assert "FCA-2026-0001" in page
-        assert "Recipient edition" in page or "宛先送付版" in page
 
 
 @pytest.mark.integration
@@ -235,9 +231,10 @@ def test_rehearsal_watermark_does_not_interrupt_the_extracted_text():
         ({"self_made": False, "timestamped": True}, ["carries a third party’s timestamp"]),
     ],
 )
-def test_last_page_states_whether_the_seal_is_self_made_or_timestamped(seal, expected):
+def test_layout_8_states_whether_the_seal_is_self_made_or_timestamped(seal, expected):
     record, schedule = make_sample_letter(languages=("en",))
     record["seal"] |= seal
+    record["layout"] = 8
     last = strip_whitespace(extract_pdf_pages(render_letter_pdf(record, schedule))[-1])
     for phrase in expected:
         assert strip_whitespace(phrase) in last
@@ -318,7 +315,7 @@ def test_markup_in_names_and_text_is_printed_literally():
     ],
 )
 @pytest.mark.parametrize(
-    "where", ["member", "text", "addressee", "title", "association", "officer", "exhibit", "log"]
+    "where", ["member", "text", "addressee", "title", "association", "officer", "exhibit"]
 )
 def test_unprintable_text_raises_an_error_that_quotes_it(where, bad, kind):
     record, schedule = make_sample_letter()
@@ -332,8 +329,6 @@ def test_unprintable_text_raises_an_error_that_quotes_it(where, bad, kind):
         record["countersignatures"][0]["names"]["en"] = bad
     elif where == "exhibit":
         record["exhibits"][0]["title"]["en"] = bad
-    elif where == "log":
-        record["log"]["origin"] = bad
     else:
         schedule = make_schedule_csv([["1", "Aoba", "あおば", bad, "", "", "tv", "1999", ""]])
     with pytest.raises(kind) as caught:
@@ -368,7 +363,7 @@ def test_letter_renders_with_optional_record_fields_empty():
     }
     record["countersignatures"] = []
     text = extract_pdf_text(render_letter_pdf(record, make_schedule_csv([])))
-    assert "No work is listed by title in this edition." in text
+    assert "No work is listed by title." in text
     assert "Annex B" not in text
 
 

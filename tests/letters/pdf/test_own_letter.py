@@ -44,9 +44,10 @@ def test_german_letter_without_schedule_has_local_date_and_no_english_page_label
     first, rest = extract_pdf_text(pdf).split("\f", 1)
     assert "21. November 2026" in first
     assert first.index("Ministry") < first.index("Dr. Muster")
-    assert not [word for word in ("Reference", "Date", "Page", "edition") if word in first]
+    assert not [word for word in ("Reference", "Date", "Page") if word in first]
+    assert "Confidential edition" in first
     assert "Other members" in first
-    assert all(text in rest for text in ("Annex A: Exhibits", "A clip", "To send this letter."))
+    assert all(text in rest for text in ("Annex A: Exhibits", "A clip"))
 
 
 def test_local_dates_fall_back_to_iso_format():

@@ -83,7 +83,15 @@ def test_parts_are_printed_in_the_conventional_order(language, after_signature):
     )
     text = "".join(read_pages(record))
     header = ("Ref 7", "Legend", "Recipient Ltd", RECORD["subject"][language])
-    assert_in_order(text, *header, "Body.¹", "Closing", "2026", *after_signature, "Appendix Appended.²")
+    assert_in_order(
+        text,
+        *header,
+        "Body.¹",
+        "Closing",
+        {"en": "Chair", "ja": "理事長"}[language],
+        *after_signature,
+        "Appendix Appended.²",
+    )
     assert [text.count(part) for part in ("Legend", "Enclosed", "Appended")] == [1, 1, 1]
 
 
@@ -127,13 +135,13 @@ def test_statement_has_a_title_but_no_address_block_or_edition_name(language):
         (
             "en",
             "Fictional Content Alliance Aoba Animation Co., Ltd. c/o",
-            "Aoba Animation Co., Ltd. Signed electronically Shota Kawahara Counsel 18 November 2026",
+            "Aoba Animation Co., Ltd. Signed electronically Shota Kawahara Counsel",
             "Other signatories (2, including 1 not named here) 1 Ishikari Games, Inc.",
         ),
         (
             "ja",
             "架空コンテンツ連合会 理事長 森 葵 株式会社あおば動画 法務部長 川原 翔太 事務局",
-            "株式会社あおば動画 電磁的方法により署名 法務部長 川原 翔太 2026年11月18日",
+            "株式会社あおば動画 電磁的方法により署名 法務部長 川原 翔太",
             "その他の賛同会員（2者、うち1者は名称非掲載） 1 石狩ゲームス株式会社",
         ),
     ],
@@ -154,7 +162,7 @@ def test_logo_of_a_joint_issuer_is_printed_in_the_letterhead():
 def test_staff_recorded_approval_of_a_joint_issuer_is_not_printed_as_a_signature():
     signatories = make_signatories({"issuer": True, "signer": SIGNER, "recorded": True}) | {"total": 1}
     text = "".join(read_pages(make_record(signatories=signatories)))
-    assert text.endswith("ApprovalrecordedbystaffShotaKawaharaCounsel18November2026")
+    assert text.endswith("ApprovalrecordedbystaffShotaKawaharaCounsel")
 
 
 @pytest.mark.integration

@@ -95,7 +95,7 @@ def test_supporters_follow_the_members_under_their_own_heading():
     offsets = [text.index(strip_whitespace(part)) for part in parts]
     assert offsets == sorted(offsets)
     assert "賛同団体（4者、うち2者は名称非掲載）" in text
-    assert strip_whitespace("which we have not verified") in text
+    assert strip_whitespace("confirming an email address and declaring their own authority") in text
 
 
 @pytest.mark.integration

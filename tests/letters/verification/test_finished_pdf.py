@@ -113,8 +113,8 @@ def test_sealed_letter_starts_with_the_approved_file_and_is_genuine():
     assert verify(data, projection, schedule).genuine
     pages = read_pages(data)
     assert pages[:2] == ["Weagree.", ""]
-    assert_in_order(pages[2], f"3 of {len(pages)}", "Comments", "FCA-2026-0001", "preceding 2 pages")
-    assert_in_order(pages[-1], digest_bytes(APPROVED), f"head -c {len(APPROVED)} FILE.pdf | sha256sum")
+    assert_in_order(pages[2], "FCA-2026-0001", "For and on behalf of", projection["verify_url"])
+    assert "Page" not in "".join(pages)
     assert "Extracted" not in "".join(pages)
 
 

@@ -12,7 +12,6 @@ from importlib.metadata import packages_distributions
 from io import BytesIO
 
 import pytest
-import segno.encoder
 
 from portal.audit.signed_note import Signer
 from portal.config import ROOT
@@ -24,6 +23,7 @@ from portal.letters.verification import service
 from portal.letters.verification.specimens import SPECIMENS as LETTERS
 from portal.letters.verification.verdict import StepName
 from portal.letters.verification.verifier import verify_bytes
+from portal.lib.pdf.pagination import TextBlock
 from portal.lib.pdf.text.font_files import load_font_catalogue
 from portal.signoffs.receipts.pdf import LAYOUTS
 from portal.signoffs.receipts.pdf_verification import SPECIMENS as RECEIPTS
@@ -68,11 +68,10 @@ def issue_letter(layout):
     return edition, make_log_proofs([make_issue_entry({EditionKind.public: edition})])[0]
 
 
-def change_qr_padding(monkeypatch):
-    """Apply the padding fix that has been proposed for segno."""
-    monkeypatch.setattr(
-        segno.encoder, "write_padding_bits", lambda buff, _version, length: buff.extend([0] * (-length % 8))
-    )
+def change_rendering(monkeypatch):
+    """Draw all text slightly higher, as a change in a library's metrics might."""
+    baseline = TextBlock._baseline
+    monkeypatch.setattr(TextBlock, "_baseline", lambda *args: baseline(*args) + 0.1)
 
 
 def bypass_sandbox(monkeypatch):
@@ -98,7 +97,7 @@ def test_every_layout_reproduces_its_specimen(specimens, numbers):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("layout", LETTER_LAYOUTS)
-def test_genuine_letter_exits_with_3_if_the_qr_library_changes(layout, tmp_path, monkeypatch):
+def test_genuine_letter_exits_with_3_if_the_rendering_changes(layout, tmp_path, monkeypatch):
     edition, proof = issue_letter(layout)
     (tmp_path / "letter.pdf").write_bytes(edition.pdf)
     command = ["verify", "--offline", "--json", tmp_path / "letter.pdf"]
@@ -107,7 +106,7 @@ def test_genuine_letter_exits_with_3_if_the_qr_library_changes(layout, tmp_path,
         command += [f"--{option}", tmp_path / option]
     bypass_sandbox(monkeypatch)
     assert run_command(tmp_path, *command).returncode == 0
-    change_qr_padding(monkeypatch)
+    change_rendering(monkeypatch)
     result = run_command(tmp_path, *command)
     report = json.loads(result.stdout)
     assert (result.returncode, report["finding"], result.stderr) == (3, "not_checked", "")
@@ -121,7 +120,7 @@ def test_changed_rendering_leaves_a_letter_unchecked_but_still_detects_forgeries
     edition, proof = issue_letter(LAYOUT)
     _, other_proof = issue_letter(OLDEST_LAYOUT)
     resealed = seal_pdf(edition.unsealed, get_test_sealer("another"), reason="Issued", at=AT)
-    change_qr_padding(monkeypatch)
+    change_rendering(monkeypatch)
     check = partial(verify, render=render_letter_pdf)
     for forged in (edition.pdf + b"\n", resealed):
         assert check(forged, proof).finding == "altered"
@@ -148,7 +147,7 @@ def test_letter_in_a_newer_layout_is_not_checked_only_if_the_association_sealed_
 
 @pytest.mark.parametrize("layout", [2, LAYOUT + 1, "5", True, None, [5]])
 def test_layout_without_a_specimen_never_counts_as_changed(layout, monkeypatch):
-    change_qr_padding(monkeypatch)
+    change_rendering(monkeypatch)
     assert not LETTERS.is_changed(layout)
 
 
@@ -190,3 +189,11 @@ def test_specimens_use_every_font_and_import_only_pinned_packages():
     assert unpinned - {"rensho", *IMPORTED_WITHOUT_EFFECT} == set()
     locked = (ROOT / "requirements.txt").read_text("utf-8").split()
     assert {re.sub(r"\[.*\]", "", line) for line in pinned} <= set(locked)
+
+
+def test_result_has_the_evidence_that_the_letter_does_not_print():
+    edition, proof = issue_letter(LAYOUT)
+    record = edition.projection
+    verdict = verify(edition.pdf, proof, render=render_letter_pdf)
+    assert verdict.facts["evidence"]["mandate"] == record["mandate"]
+    assert "evidence" not in verify(edition.pdf + b"\n", proof, render=render_letter_pdf).facts

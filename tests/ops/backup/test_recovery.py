@@ -38,7 +38,7 @@ from portal.signoffs.rounds import closing
 from tests.application.small_app import client_of, submit
 from tests.conftest import _postgres
 from tests.letters.authorities import FakeAuthorities
-from tests.letters.verification.test_specimens import bypass_sandbox, change_qr_padding
+from tests.letters.verification.test_specimens import bypass_sandbox, change_rendering
 from tests.letters.world import _build_settings
 from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
 from tests.ops.settings.test_issuance import install_seal
@@ -505,7 +505,7 @@ def test_lost_letter_is_not_checked_if_this_installation_renders_differently(
     carry_and_issue(scenario, installation)
     lost = download(scenario, installation, scenario.letter_id)
     new = recover(backup, create_empty_installation("sqlite")).installation
-    change_qr_padding(monkeypatch)
+    change_rendering(monkeypatch)
     bypass_sandbox(monkeypatch)
     assert verification.check_upload(lost.pdf, house=new).verdict.finding == "not_checked"
     assert verification.check_upload(lost.pdf + b"\n", house=new).verdict.finding == "altered"

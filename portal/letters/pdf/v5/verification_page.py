@@ -158,6 +158,14 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "en": "The works listed may change for the same reason.",
         "ja": "掲載する作品も、同様に変わることがあります。",
     },
+    "draft_line": {
+        "en": "Unsealed draft as of {at}. The signatories may still change.",
+        "ja": "{at}時点の草案です。賛同者は今後変わることがあります。",
+    },
+    "draft_line_works": {
+        "en": "Unsealed draft as of {at}. The signatories and works may still change.",
+        "ja": "{at}時点の草案です。賛同者及び作品は今後変わることがあります。",
+    },
     "draft_issue": {
         "en": "The {document} is dated and numbered on the day it is issued. This page will then set out the"
         " members’ authority and explain how to verify the {document}.",
@@ -217,15 +225,19 @@ def _build_title(letter: LayoutContext, key: str) -> TextBlock:
 
 
 def describe_draft(letter: LayoutContext, made_at: str, language: str) -> str:
-    """Return the notice that a draft is unsealed and may still change. *language* is "en" or "ja"."""
-    works_key = "draft_works" if letter.has_schedule else None
-    return _join_sentences(language, "draft_made", works_key, at=_format_time(letter, made_at, language))
+    """Return the draft notice in "en" or "ja". It takes one line, as the verification line will."""
+    key = "draft_line_works" if letter.has_schedule else "draft_line"
+    return _label(key, language, at=_format_time(letter, made_at, language))
 
 
 def _layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlock]:
     yield _build_title(letter, "draft_title")
     for language in letter.label_languages:
-        yield build_paragraph(describe_draft(letter, made_at, language), language, size=9.5)
+        at, works_key = (
+            _format_time(letter, made_at, language),
+            "draft_works" if letter.has_schedule else None,
+        )
+        yield build_paragraph(_join_sentences(language, "draft_made", works_key, at=at), language, size=9.5)
         yield build_paragraph(
             _label("draft_issue", language, document=letter.noun), language, size=9.5, after=14
         )
