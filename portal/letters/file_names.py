@@ -17,9 +17,10 @@ _MAX_SUBJECT_BYTES: Final = 90
 def build_file_name(projection: Mapping[str, Any], suffix: str = ".pdf") -> str:
     """Return a name such as ``FCA-2026-0001 Use of our works (confidential).pdf`` for an edition.
 
-    It is in the letter's main language, so that every reader's copy has the same name.
+    It is in the recipient's language for every reader, so that all copies have the same name.
     """
-    language = projection.get("prevails") or projection["languages"][0]
+    preferred = projection.get("presentation", {}).get("recipient_language") or projection.get("prevails")
+    language = preferred or projection["languages"][0]
     subject = _SEPARATORS.sub(" ", get_localized_text(projection["subject"], language))
     subject = _shorten("".join(filter(str.isprintable, subject)).strip())
     name = f"{projection['reference'] or msg('Draft').render(language)} {subject}".rstrip(" .,")

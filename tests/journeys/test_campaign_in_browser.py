@@ -239,7 +239,7 @@ def open_issued_letter(sakura: Person) -> None:
 def countersign(makoto: Person) -> None:
     makoto.opens_email("Please countersign")
     makoto.follows_email_link("/rounds/")
-    makoto.sees("Takahashi Eizo Inc.", "Preview recipient edition (PDF, confidential)")
+    makoto.sees("Takahashi Eizo Inc.", "Preview letter (PDF)")
     makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
     makoto.clicks("Countersign and issue")
     makoto.sees("Letter issued.", "FCA-")

@@ -19,6 +19,8 @@ PROJECTION = {
         ({}, "A-1 Our works.pdf"),
         ({"confidential": True}, "A-1 Our works (confidential).pdf"),
         ({"confidential": True, "prevails": "ja"}, "A-1 要望書（非公開）.pdf"),
+        ({"prevails": "ja", "presentation": {"recipient_language": "en"}}, "A-1 Our works.pdf"),
+        ({"confidential": True, "prevails": "fr"}, "A-1 Our works (confidential).pdf"),
         ({"layout": 8}, "A-1 Our works (confidential).pdf"),
         ({"layout": 8, "edition": "public"}, "A-1 Our works.pdf"),
         ({"reference": None}, "Draft Our works.pdf"),

@@ -175,5 +175,5 @@ def test_preview_can_be_rendered_as_a_background_task(scenario, installation):
         act, {"errand_id": task_id}
     )
     file = db.read(tasks.get_task_file, act, errand_id=task_id)
-    assert file.name.startswith("草案 ")
+    assert file.name.startswith("Draft Request ")
     assert "草案 / DRAFT" in page_texts(installation.passing.get(file.digest))[0]
