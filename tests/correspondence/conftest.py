@@ -147,7 +147,7 @@ def create_correspondence_fixture() -> CorrespondenceFixture:
                 "letter_edition",
                 issue_id=fixture.issue_id,
                 edition=edition,
-                projection=PROJECTION,
+                projection={**PROJECTION, "edition": edition},
                 file_digest=digest_bytes(SEALED[edition]),
             )
 
