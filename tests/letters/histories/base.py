@@ -200,7 +200,9 @@ class CheckedCampaign(History):
             record = json.dumps(edition.projection, ensure_ascii=False)
             oracle.check_names(self.vote, edition.edition, edition.projection, pdf_text)
             oracle.check_schedule(self.vote, edition.edition, schedule)
-            self.counts["marked works"] += oracle.check_marks(self.vote, edition.edition, schedule, pdf_text)
+            self.counts["marked works"] += oracle.check_marks(
+                self.vote, edition.edition, edition.projection, schedule, pdf_text
+            )
             outputs = {"PDF": pdf_text, "record": record, "schedule": schedule}
             oracle.check_nothing_withheld(self.vote, edition.edition, outputs)
         return issue.id

@@ -106,7 +106,7 @@ def check_schedule(vote: Vote, edition: str, schedule: str) -> None:
     assert not missing, f"the {edition} schedule omits {missing}, which was signed for"
 
 
-def check_marks(vote: Vote, edition: str, schedule: str, pdf_text: str) -> int:
+def check_marks(vote: Vote, edition: str, record, schedule: str, pdf_text: str) -> int:
     """Assert that the listed works whose matches count are marked and counted, and return their number."""
     rows = list(csv.DictReader(io.StringIO(schedule)))
     marked = {row["title"] for row in rows if row.get("in_published_list")}
@@ -116,5 +116,6 @@ def check_marks(vote: Vote, edition: str, schedule: str, pdf_text: str) -> int:
     assert not missing, f"the {edition} schedule does not mark {missing}"
     finding = {0: "No work", 1: "One work"}.get(len(marked), f"{len(marked)} works")
     has_annex = fold(f"Published List {finding} in the schedule") in fold(pdf_text)
-    assert has_annex == (vote.marks is not None), f"the {edition} annex should say: {finding}"
+    needs_annex = bool(marked) if "supplements" in record else vote.marks is not None
+    assert has_annex == needs_annex, f"the {edition} annex should say: {finding}"
     return len(marked)
