@@ -96,13 +96,13 @@ def pages_in(pdf: bytes) -> int:
 
 
 def _check_pdfs(letter: Path, count: int) -> None:
-    """Assert that our PDF has a year for every work, and that typst's has about as many pages."""
+    """Assert that our PDF has a year for every work, and that typst's has the same pages, within 10 %."""
     streams = _page_streams(letter)
     assert (
         sum(stream.count(b"0 0 0 rg BT 1 0 0 1 491.39 ") for stream in streams) == count
     )  # The year column.
     typst_pages = pages_in((letter / "typst.pdf").read_bytes())
-    assert abs(typst_pages - len(streams)) <= 1 + len(streams) / 10, (typst_pages, len(streams))
+    assert abs(typst_pages - len(streams)) <= bool(count) + len(streams) // 10, (typst_pages, len(streams))
 
 
 # --- Example letters ---

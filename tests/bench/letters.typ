@@ -1,5 +1,5 @@
 // The letter as typst sets it. letters.py writes the data: the portal's own words, sizes and columns.
-// Lines, rows and pages are broken here. The QR code is left out, which is to typst's advantage.
+// Lines, rows and pages are broken here.
 #let folder = sys.inputs.letter + "/"
 #let letter = json(folder + "blocks.json")
 #let serif = ("Source Serif 4", "Noto Serif JP")
