@@ -102,7 +102,7 @@ def test_sending_freezes_letter_options(site, office):  # noqa: F811
     assert (view.frame["contact"], view.frame["order"]) == ({"name": "Ann Lee"}, "category")
     assert view.frame["layout"] == 9
     preview = " ".join(extract_pdf_pages(site.client(staff).get(f"/rounds/{round_id}/preview.pdf").data))
-    assert all(text in preview for text in ("For and on behalf of", "Ann Lee", "will be listed here"))
+    assert all(text in preview for text in ("Ann Lee", "will be listed here"))
     assert NUMBER in site.get(staff, f"/revisions/{view.revision_id}")
     docx = site.client(staff).get(f"/revisions/{view.revision_id}.docx").data
     assert b"NumberedParagraph" in zipfile.ZipFile(io.BytesIO(docx)).read("word/document.xml")

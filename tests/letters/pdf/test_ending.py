@@ -84,7 +84,7 @@ def test_finished_pdf_gains_one_page_with_only_the_signatures(style):
     record = make_letter(style, pdf=UPLOAD)
     (page,) = extract_pdf_pages(render(record), "-raw")[2:]
     assert " ".join(list_added_words(record, [page])) == (
-        f"FCA-2026-0001 For and on behalf of Signatories (12) Verify FCA-2026-0001 at {record['verify_url']}"
+        f"FCA-2026-0001 Signatories (12) Verify FCA-2026-0001 at {record['verify_url']}"
     )
 
 
@@ -125,10 +125,20 @@ def test_line_is_drawn_below_a_list_that_spans_pages():
 
 
 @pytest.mark.integration
-def test_name_without_a_logo_has_the_same_size_and_baseline():
+def test_name_without_a_logo_fills_the_place_of_the_logo():
     boxes = extract_pdf_text(render(make_letter("logos", 2)), "-bbox")
-    with_logo, without = re.findall(r'yMin="(\S+)" \S+ yMax="(\S+)">(?:Aoba|Ishikari)<', boxes)
-    assert with_logo == without
+    tops = {name: float(y) for y, name in re.findall(r'yMin="(\S+)"[^>]*>(Aoba|Ishikari)<', boxes)}
+    assert tops["Ishikari"] < tops["Aoba"] - 10
+
+
+@pytest.mark.parametrize(
+    ("officers", "count"),
+    [([OFFICER], 1), ([{**OFFICER, "signature": describe_image(CHART)}], 2), ([OFFICER] * 5, 9)],
+    ids=["typed", "handwritten", "more than the head names"],
+)
+def test_japanese_letter_repeats_its_officers_only_if_that_adds_something(officers, count):
+    record = make_letter(language="ja") | {"countersignatures": officers}
+    assert "".join(read_pages(render(record))).count("理事長") == count
 
 
 @pytest.mark.parametrize(

@@ -64,7 +64,7 @@ def test_an_agent_for_service_follows_the_japanese_addressee():
 def test_japanese_salutation_and_closing_are_in_their_conventional_positions(text, first, last, expected):
     blocks = layout_signed_text(LayoutContext(make_record("ja", text, first, last)), "ja")
     texts = [strip_whitespace(block.text) for block in blocks if not isinstance(block, DrawingBlock)]
-    assert f"{RECORD['subject']['ja']}{expected}架空コンテンツ連合会".replace(" ", "") in "".join(texts)
+    assert "".join(texts).endswith(f"{RECORD['subject']['ja']}{expected}".replace(" ", ""))
 
 
 def test_line_does_not_break_between_exhibit_and_its_number():
@@ -99,7 +99,7 @@ def test_american_letter_has_us_dates_numbered_paragraphs_and_signature_block():
         page,
         "November 21, 2026",
         "Dear Sir or Madam: Summary. 1. Facts 1.1 One. 1.2 Two.",
-        "Sincerely, For and on behalf of Fictional Content Alliance A. Mori Aoi Mori Chair November 20, 2026",
+        "Sincerely, Fictional Content Alliance A. Mori Aoi Mori Chair November 20, 2026",
         "Signed electronically",
         "Contact for replies Ren Ito, Counsel Email: ren@fca.example",
     )
@@ -111,8 +111,8 @@ def test_the_prevailing_language_comes_first_and_each_text_is_signed():
     pages = read_pages({**RECORD, "prevails": "ja", "rehearsal": True, "countersignatures": [OFFICER]})
     english = next(number for number, page in enumerate(pages) if "Ourreference" in page)
     assert_in_order(pages[0], "2026年（令和8年）11月21日", "様", "理事長 森 葵", RECORD["subject"]["ja"])
-    assert_in_order(pages[english - 1], "日本語の正文が優先します。以上", "理事長 森 葵 賛同会員")
-    assert_in_order(pages[-1], f"Page {len(pages)} of", "the Japanese text prevails. For and on behalf of")
+    assert_in_order(pages[english - 1], "日本語の正文が優先します。以上 賛同会員")
+    assert_in_order(pages[-1], f"Page {len(pages)} of", "the Japanese text prevails. Fictional Content")
     assert "件名" not in pages[0]
     assert "令和" not in pages[english]
     assert [page.count("REHEARSAL") for page in pages] == [1] * len(pages)

@@ -49,7 +49,12 @@ def test_twelve_names_fit_on_one_page_before_the_schedule(name, language):
 def test_short_list_keeps_the_address_legend_docket_and_greetings():
     (page,) = read_pages(*build_example("us-enclosure", 2))
     head = ("400 Specimen Avenue", "CONFIDENTIAL TREATMENT", "Docket No.")
-    assert list_missing(page, *head, "Dear Director Whitlock:", "Respectfully submitted,") == []
+    assert (
+        list_missing(
+            page, *head, "Dear Director Whitlock:", "Additional signatories (2)", "Respectfully submitted,"
+        )
+        == []
+    )
 
 
 def test_statement_with_only_supporters_says_nothing_about_members():

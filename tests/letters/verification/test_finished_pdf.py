@@ -113,7 +113,7 @@ def test_sealed_letter_starts_with_the_approved_file_and_is_genuine():
     assert verify(data, projection, schedule).genuine
     pages = read_pages(data)
     assert pages[:2] == ["Weagree.", ""]
-    assert_in_order(pages[2], "FCA-2026-0001", "For and on behalf of", projection["verify_url"])
+    assert_in_order(pages[2], "FCA-2026-0001", "Signatories", projection["verify_url"])
     assert "Page" not in "".join(pages)
     assert "Extracted" not in "".join(pages)
 

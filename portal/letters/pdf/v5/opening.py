@@ -21,7 +21,7 @@ from portal.letters.pdf.page_template import (
 from portal.letters.pdf.v5.conventions import format_date, format_person_name
 from portal.letters.pdf.v5.letter_text import LetterText
 from portal.letters.pdf.v5.signatories import list_rows
-from portal.letters.pdf.v5.signature import SEAL_SIZE, draw_seal
+from portal.letters.pdf.v5.signature import MAX_REPRESENTATIVES, SEAL_SIZE, draw_seal
 from portal.lib.pdf.canvas import GREY, PdfCanvas, get_serif_family
 from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock
@@ -32,8 +32,6 @@ _LOGO_BOX: Final = (104.0, 37.0)
 _ADDRESS_WIDTH: Final = 28 * SIZE
 _SENDER_WIDTH: Final = 22 * SIZE
 _AGENT_LABELS: Final = ("Agent for service: ", "送達代理人：")
-_MAX_REPRESENTATIVES: Final = 4
-"""How many officers the sender's block on page 1 names. The signature block names all."""
 _PERSONAL_OFFICE: Final = re.compile(
     r"(?!(the )?office of).*"
     r"([長役者員士官臣事裁相人]|頭取|代表|担当|会頭|顧問|主任|マネージャー?|ディレクター|オフィサー|カウンセル"
@@ -166,7 +164,7 @@ def _list_sender_lines(letter: LayoutContext) -> Sequence[tuple[str, float, bool
     association = letter.record["association"]
     lines = [(str(line), 9.0, False) for line in _list_address_lines(letter, "ja")]
     lines.append((str(letter.get_localized(association["names"], "ja")), 12.0, True))
-    for officer in (letter.record.get("countersignatures") or ())[:_MAX_REPRESENTATIVES]:
+    for officer in (letter.record.get("countersignatures") or ())[:MAX_REPRESENTATIVES]:
         title, name = (letter.get_localized(officer.get(key), "ja") or "" for key in ("title", "names"))
         parts = (title, format_person_name(letter, name, "ja"))
         lines.append(("\u3000".join(filter(None, parts)), SIZE, False))

@@ -9,6 +9,7 @@ from itertools import groupby
 from math import sqrt
 from typing import Any, Final
 
+from portal.core.layouts import is_short_supplement
 from portal.letters.pdf.labels import format_count, get_language_name
 from portal.letters.pdf.page_template import (
     A4,
@@ -55,6 +56,7 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "unnamed_one": {"en": "one member not named in this edition", "ja": "名称を記載しない1者"},
     "signatories": {"en": "Signatories", "ja": "賛同会員"},
     "other_signatories": {"en": "Other signatories", "ja": "その他の賛同会員"},
+    "additional_signatories": {"en": "Additional signatories", "ja": "追加の賛同会員"},
     "supporters": {"en": "Supporters", "ja": "賛同団体"},
     "bracketed": {"en": "{text} ({note})", "ja": "{text}（{note}）"},
     "all_named": {"en": "{total}", "ja": "{total}者"},
@@ -150,7 +152,7 @@ class _Line:
 
 @dataclass(frozen=True)
 class _Cell:
-    """A member's entry. Before layout 9, ``wordmark`` is its name set in the place of a missing logo."""
+    """A member's entry. Without a logo, ``wordmark`` is its name set in the logo's place."""
 
     signatory: _Signatory
     name: str
@@ -320,6 +322,8 @@ def _renumber(signatories: Iterable[_Signatory], start: int) -> list[_Signatory]
 
 
 def _get_list_name(letter: LayoutContext, language: str) -> str:
+    if is_short_supplement(letter.record):
+        return _label("additional_signatories", language)
     return _label("other_signatories" if letter.joint_issuers else "signatories", language)
 
 
@@ -460,8 +464,9 @@ def _build_cell(
         # Break before the location instead of inside it, unless that takes another line.
         broken = f"{name}\n{caption.removeprefix(name).lstrip()}"
         lines = min(wrap(broken, name_language, size, bold=style == "signers"), lines, key=len)
-    if style == "logos" and not signatory.get("logo") and letter.layout < 9:
-        lines, wordmark = [], wrap(caption, name_language, 10, bold=True, colour=INK)
+    if style == "logos" and not signatory.get("logo"):
+        is_bold = letter.layout < 9
+        lines, wordmark = [], wrap(caption, name_language, 10, bold=is_bold, colour=INK if is_bold else BLACK)
     other_size, colour = (size - 1, GREY) if letter.layout < 7 else (min(size, 9.0), BLACK)
     lines += [line for text, tag in other_names for line in wrap(text, tag, other_size, colour=colour)]
     if style == "signers" and (signer := signatory.get("signer")):
@@ -486,8 +491,6 @@ def _build_row(
     pad = {"names": 2.0, "signers": 5.0, "logos": 3.0 if is_small else 7.0, "compact": 0.8}[style]
     box_height = max(_LOGO_BOX[1] * scale, *(_measure(cell.wordmark) for cell in cells)) if has_logos else 0.0
     logo_space = box_height + (1.0 if is_small else _LOGO_GAP) if has_logos else 0.0
-    if letter.layout >= 9 and not any(cell.signatory.get("logo") for cell in cells):
-        logo_space = 0.0
     height = logo_space + max(_measure(cell.lines) for cell in cells) + 2 * pad
 
     def paint(canvas: PdfCanvas, x: float, top: float) -> None:

@@ -22,6 +22,8 @@ Officer = Mapping[str, Any]
 
 SEAL_SIZE: Final = 62.0
 """Side of the association's seal in points: 22 mm, the size of a physical one."""
+MAX_REPRESENTATIVES: Final = 4
+"""How many officers the sender's block on page 1 names. The signature block names all."""
 _COLUMN_WIDTH: Final = 176.0
 _GUTTER: Final = 18.0
 _SIGNING_HEIGHT: Final = 44.0
@@ -72,6 +74,8 @@ def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[Flo
     In a joint letter each signature is under the name of its own organisation, and there is no seal.
     """
     officers: Sequence[Officer] = letter.record.get("countersignatures") or ([{}] if letter.draft else [])
+    if language == "ja" and _repeats_sender(letter, officers):
+        return
     name = str(letter.get_localized(letter.record["association"]["names"], language))
     if letter.joint_issuers:
         officers = [
@@ -90,7 +94,7 @@ def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[Flo
             name_width = get_serif_family(language, bold=True).width(name) * SIZE / 1000
             left = max(0.0, min(left, WIDTH - name_width - 1))
         yield build_paragraph(
-            _label("behalf", language, name) if letter.shows_labels(language) else name,
+            _label("behalf", language, name) if letter.layout < 9 and letter.shows_labels(language) else name,
             language,
             style=get_serif_family(language, bold=True),
             justify=False,
@@ -105,6 +109,17 @@ def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[Flo
         # Joint issuers sign under their own names, so from layout 7 a page may end after any of their rows.
         block.keep = number == 0 and len(rows) > 1 and not (letter.layout >= 7 and letter.joint_issuers)
         yield block
+
+
+def _repeats_sender(letter: LayoutContext, officers: Sequence[Officer]) -> bool:
+    """Return True if a Japanese signature block would add nothing to the sender on page 1 (記名押印)."""
+    return not (
+        _is_dated(letter)
+        or letter.uploaded_pages
+        or letter.joint_issuers
+        or len(officers) > MAX_REPRESENTATIVES
+        or any(officer.get("signature") for officer in officers)
+    )
 
 
 def _describe_issuer(letter: LayoutContext, language: str, member: Mapping[str, Any]) -> Officer:
