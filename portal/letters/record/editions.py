@@ -51,7 +51,7 @@ def list_editions(record: Mapping[str, Any]) -> tuple[EditionKind, ...]:
 
 def is_confidential(projection: Mapping[str, Any]) -> bool:
     """Return whether an edition shows more than the public one. Before layout 9, any recipient's may."""
-    return projection["edition"] != EditionKind.public and (
+    return projection.get("edition") == EditionKind.addressee and (
         projection["layout"] < 9 or bool(projection.get("confidential"))
     )
 
