@@ -273,6 +273,8 @@ def _build_register_step(entry: RegisteredFile) -> VerificationStep:
         reference=entry.reference,
         edition=msg("recipient edition") if entry.edition == "addressee" else msg("public edition"),
     )
+    if entry.projection.get("layout", 0) >= 9 and not entry.projection.get("confidential"):
+        message = msg("This file matches %(reference)s in the register.", reference=entry.reference)
     return VerificationStep(StepName.register, StepOutcome.passed, message)
 
 

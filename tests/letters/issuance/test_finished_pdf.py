@@ -1,5 +1,6 @@
 """Every document made from a finished PDF contains or identifies the approved file."""
 
+import io
 import json
 
 import pytest
@@ -22,6 +23,7 @@ from tests.letters.verification.test_finished_pdf import read_pages
 from tests.support.pdf_files import make_pdf
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.finished_pdf import publish_pdf
+from tests.upgrade.client import Browser
 
 site = voting_site.site  # the fixture
 
@@ -61,6 +63,11 @@ def test_late_signer_approves_the_whole_file_and_the_supplement_cites_it(site, t
     assert edition.projection["pdf"]["file"] == digest
     (tmp_path / "supplement.pdf").write_bytes(supplement)
     assert check_file(tmp_path / "supplement.pdf", house=house).genuine
+    result = Browser(site.app).open_page("/verify").submit_form(file=(io.BytesIO(supplement), "a.pdf")).text
+    assert f"matches {issue.reference} in the register" in result
+    assert edition.projection["mandate"]["text"]["en"] in result
+    assert digest in result
+    assert "bytes)" not in result  # A supplement does not start with the approved file.
 
     receipt = site.client(site.member(2)).get(f"/signoffs/{signoff.id}/receipt.pdf").data
     proof = json.loads(SealedPdf(receipt).embedded_files()[PROOF_ATTACHMENT_NAME])
