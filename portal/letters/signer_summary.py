@@ -11,8 +11,10 @@ from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters import service, supplements
+from portal.letters.models import Edition
 from portal.letters.register import case_names, queries
 from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.coalition import render_coalition_paragraph
 from portal.signoffs.sign_on.links import find_rejoin_path
 
 
@@ -83,6 +85,24 @@ def find_signer_summary(
         and supplements.is_named_publicly(session, act, issue_id=row.id),
         rejoin_path=find_rejoin_path(session, round_.letter_id) if act.is_supporter else None,
     )
+
+
+def get_sealed_paragraph(session: Session, act: Actor, *, round_: RoundView) -> dict[str, str]:
+    """Return, by language, any coalition paragraph of the fullest edition that the actor may read.
+
+    The actor must be on the roll. As on the public page, the public edition's paragraph is left out once a
+    company has removed its name.
+    """
+    row = queries.find_live_issue(session, round_.letter_id)
+    if row is None or row.round_id != round_.id or row.sealed_at is None:
+        return {}
+    edition = find_readable_edition(session, act, row.id)
+    if edition is None or queries.find_removed_names(session, row, edition):
+        return {}
+    coalition = session.get_one(Edition, (row.id, edition)).projection.get("coalition")
+    if not coalition or not coalition["total"]:  # A letter that only supporters signed prints none.
+        return {}
+    return {language: render_coalition_paragraph(coalition, language) for language in round_.subject}
 
 
 def find_readable_edition(session: Session, act: Actor, issue_id: str) -> str | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from itertools import islice
 from typing import Any, Final
@@ -23,6 +23,7 @@ from portal.drafting import service as drafting
 from portal.evidence import service as evidence
 from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.record.redaction import redact_exhibits, select_exhibits
+from portal.signoffs.answers.featured import find_featured_sentence
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.disclosure.passages import EXHIBIT_FIELDS
 from portal.signoffs.dto import RoundView
@@ -30,6 +31,7 @@ from portal.signoffs.receipts.labels import CONSENT_LABELS
 from portal.signoffs.requests.scope import is_in_scope
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds import frame as frames
+from portal.signoffs.rounds.roll import build_roll_lines
 from portal.works import service as works
 
 _MAX_WORKS: Final = 2_000
@@ -51,16 +53,20 @@ class DraftTerms:
 
 
 def build_draft_terms(session: Session, act: Actor, stage: Stage, due: datetime | None) -> DraftTerms:
-    """Return a draft's terms, which name no member. Raises `NotFound` unless it is out for comments."""
+    """Return a draft's terms, which name no member but the reader's.
+
+    Raises `NotFound` unless it is out for comments.
+    """
     if not stage.takes_comments:
         raise NotFound
     letter, revision = (
         drafting.load_letter(session, stage.letter_id),
         drafting.load_revision(session, stage.revision_id),
     )
-    frame = frames.build_frame(
-        session, system_actor(act.at), replace(letter, brief={**letter.brief, "coalition": None}), ()
-    )
+    frame = frames.build_frame(session, system_actor(act.at), letter, ())
+    own_lines = build_roll_lines(session, stage.campaign_id, [act.member_id] if act.member_id else [])
+    if resolved := frames.resolve_letter_coalition(session, letter, own_lines):
+        frame["coalition"] = resolved.wanted
     return DraftTerms(
         campaign_id=stage.campaign_id,
         revision_id=revision.id,
@@ -80,11 +86,15 @@ def build_approval_details(
     is_identified = act.may(Permission.works_read) and (
         act.grant is None or is_in_scope(session, act.grant, "works.show", {"campaign_id": view.campaign_id})
     )
-    note, rows = _list_works(session, view, act.member_id if is_identified else None, style.language)
+    member_id = act.member_id if is_identified else None
+    terms = list(_list_terms(session, view, style))
+    if featured := _describe_featuring(session, view, member_id, style.language):
+        terms.append((msg("What the letter says about your company"), featured))
+    note, rows = _list_works(session, view, member_id, style.language)
     if act.member_id and campaigns.get_participant(session, view.campaign_id, act.member_id).state == "left":
         is_identified = False  # The Exhibits page is closed to it.
     exhibits = list(_list_exhibits(session, act, view, is_identified=is_identified))
-    return ApprovalDetails(style.language, list(_list_terms(session, view, style)), exhibits, note, rows)
+    return ApprovalDetails(style.language, terms, exhibits, note, rows)
 
 
 def _list_terms(
@@ -111,6 +121,26 @@ def _list_terms(
         for key, label in CONSENT_LABELS.items()
         if key in texts and not (pdf and key == "corrections")
     )
+
+
+def _describe_featuring(
+    session: Session, view: RoundView | DraftTerms, member_id: str | None, language: str
+) -> str:
+    """Return any sentence that features the company, until the letter is issued. Every link gets one note."""
+    if "coalition" not in view.frame or (
+        isinstance(view, RoundView) and (view.frozen_at or not view.leads_to_letter)
+    ):
+        return ""
+    if member_id is None:
+        return msg(
+            "To see whether the letter names your company as an example, download this PDF again "
+            "after confirming your identity."
+        ).render(language)
+    document = drafting.load_revision(session, view.revision_id).document
+    sentence = find_featured_sentence(session, view.campaign_id, view.frame, document, member_id)
+    if sentence is None:
+        return ""
+    return "\n".join([*sentence.texts.values(), *(note.render(language) for note in sentence.conditions)])
 
 
 def _list_exhibits(

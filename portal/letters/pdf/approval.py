@@ -39,7 +39,8 @@ def layout_approval_sheet(details: ApprovalDetails) -> Iterator[FlowBlock]:
     yield build_heading(_make_printable(msg("For internal approval"), language), language)
     for heading, text in details.terms:
         yield build_heading(_make_printable(heading, language), language, level=2, before=6)
-        yield build_paragraph(_make_printable(text, language), language, size=9.5)
+        for line in text.splitlines():
+            yield build_paragraph(_make_printable(line, language), language, size=9.5)
 
 
 def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator[FlowBlock | PageBreak]:

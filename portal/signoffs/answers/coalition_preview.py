@@ -11,14 +11,15 @@ from portal import db
 from portal.core.actor import Actor
 from portal.signoffs import tally
 from portal.signoffs.answers import history
+from portal.signoffs.answers.featured import load_listable_works
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.consents import Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import RollEntry, Visibility
+from portal.signoffs.preconditions import get_current_submission
 from portal.signoffs.rounds.coalition import (
     WORDING,
     Backer,
-    CoalitionWork,
     compute_coalition,
     get_industry_labels,
     render_coalition_paragraph,
@@ -32,34 +33,46 @@ def preview_coalition_paragraph(
 ) -> Mapping[str, str]:
     """Return the coalition paragraph by language, or an empty mapping if the letter has none.
 
-    Staff see what the addressee would read now. A member sees the paragraph as if it had approved, with only
-    what the round's visibility reveals about other members and never their works. The caller must check
-    access.
+    Staff see what the addressee would read now. A member that has yet to answer sees the paragraph as if it
+    had approved. Members get only what the round's visibility reveals about the others, and never their
+    works. A round has no preview once it is issued or can no longer be. The caller must check access.
     """
     config = view.frame.get("coalition")
-    if config is None:
+    if config is None or view.frozen_at or not view.leads_to_letter:
         return {}
     reader = None if act.is_staff else act.member_id
     lines, signoffs = _load_visible_answers(session, view, reader, act.at)
     signoffs = narrow_signatures(session, view, signoffs)
     approvals = {signoff.member_id: signoff for signoff in tally.filter_approvals(view.rule, signoffs)}
+    assumed = reader if view.accepts_answers(act.at) and reader not in signoffs else None
     total: int | None = len(approvals)
     if reader is not None:
         total = None
         if view.visibility is not Visibility.nothing:
-            total = tally.get_tally(session, view.id, act.at).approved + (reader not in approvals)
+            total = tally.get_tally(session, view.id, act.at).approved + (assumed is not None)
         if view.visibility is not Visibility.names:
             config = {**config, "categories": False}
-    named = [line for member, line in lines.items() if _may_be_named(approvals.get(member), member, reader)]
+    named = [
+        line
+        for member, line in lines.items()
+        if member == assumed or _may_be_named(approvals.get(member), reader)
+    ]
+    submission_ids = {
+        member: approval.submission_id
+        for member, approval in approvals.items()
+        if _may_be_listed(approval, reader)
+    }
+    featured_ids = {flagship["member"] for flagship in config["flagships"] if flagship["works"]}
+    if assumed and assumed in featured_ids:
+        submission_ids[assumed] = get_current_submission(session, view.campaign_id, assumed).id
     works = [
-        CoalitionWork((flagship["member"],), work["title"], work["titles"])
-        for flagship in config["flagships"]
-        if _may_be_listed(approvals.get(flagship["member"]), flagship["member"], reader)
-        for work in flagship["works"]
+        work
+        for member in featured_ids
+        for work in load_listable_works(session, member, submission_ids.get(member))
     ]
     labels = get_industry_labels((line.category for line in named), languages)
     coalition = compute_coalition(
-        config, total, [_to_backer(line) for line in named], works, labels, wording=WORDING
+        config, total, [_to_backer(line) for line in named], works, labels, wording=WORDING, distinct=True
     )
     return {language: render_coalition_paragraph(coalition, language) for language in languages}
 
@@ -82,17 +95,15 @@ def _to_backer(line: RollLine) -> Backer:
     return Backer(line.member_id, line.names, line.category)
 
 
-def _may_be_named(approval: SignoffView | None, member_id: str, reader: str | None) -> bool:
+def _may_be_named(approval: SignoffView | None, reader: str | None) -> bool:
     if approval is None or approval.consents is None:
-        return member_id == reader  # Assume that the reader will agree to be named.
-    if reader is not None and member_id != reader:
+        return False
+    if reader is not None and approval.member_id != reader:
         return approval.is_public
     return approval.consents.naming is not Naming.unnamed
 
 
-def _may_be_listed(approval: SignoffView | None, member_id: str, reader: str | None) -> bool:
-    if reader is not None and member_id != reader:
+def _may_be_listed(approval: SignoffView, reader: str | None) -> bool:
+    if reader is not None and approval.member_id != reader:
         return False
-    if approval is None or approval.consents is None:
-        return member_id == reader
-    return approval.consents.listing is not Listing.withheld
+    return approval.consents is not None and approval.consents.listing is not Listing.withheld

@@ -1,8 +1,8 @@
 """Record an answer from the signing page, unless the signer must first see what that page could not show.
 
 A form's ``earlier`` field names the company's earlier consents that its page took into account: their digest,
-or `UNSEEN` for a link without a code, which shows neither those nor the works list, a declared job title or
-another person's name to print.
+or `UNSEEN` for a link without a code, which shows neither those nor the works list, a declared job title,
+another person's name to print or the sentence that features the company.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.drafting import service as drafting
 from portal.members.registry.membership import is_former_member
 from portal.signoffs import preconditions
 from portal.signoffs.answers.entry import (
@@ -30,6 +31,7 @@ from portal.signoffs.answers.entry import (
     parse_signer_name,
     wants_latin_name,
 )
+from portal.signoffs.answers.featured import find_featured_sentence
 from portal.signoffs.answers.history import (
     get_earlier_consents,
     get_last_english_title,
@@ -188,12 +190,21 @@ def _needs_confirmation(
         return False
     if is_outdated_suggestion(session, act, title):
         return True
-    if _has_unseen_details(session, act, view, member_id, title, answer):
+    if _has_unseen_details(session, act, view, member_id, title, answer) or _would_be_featured(
+        session, view, member_id, answer
+    ):
         return True
     if answer["consents"]["naming"] != "public" and mentions_offered_title(session, view, member_id):
         return True
     submission = preconditions.get_current_submission(session, view.campaign_id, member_id)
     return not (title or act.authority) or (submission.id is not None and not answer["shown"].submission)
+
+
+def _would_be_featured(session: Session, view: RoundView, member_id: str, answer: Mapping[str, Any]) -> bool:
+    if answer["consents"]["naming"] == "unnamed" or not view.frame.get("coalition", {}).get("flagships"):
+        return False
+    document = drafting.load_revision(session, view.revision_id).document
+    return find_featured_sentence(session, view.campaign_id, view.frame, document, member_id) is not None
 
 
 def _has_unseen_details(

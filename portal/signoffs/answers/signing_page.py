@@ -25,6 +25,7 @@ from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.company_names import digest_name, find_name_to_confirm, format_name
 from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry, wants_latin_name
+from portal.signoffs.answers.featured import FeaturedSentence, find_featured_sentence
 from portal.signoffs.answers.history import (
     get_earlier_consents,
     get_last_english_title,
@@ -90,6 +91,7 @@ class CompanyData:
     """The round of the supplement in which the company signed this text instead."""
     given_name: str = ""
     """The name to offer if the request named nobody."""
+    featured: FeaturedSentence | None = None
 
 
 @dataclass(frozen=True)
@@ -249,6 +251,9 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
                 session, view.letter_id, line.member_id, entry.signer or given_name
             ),
             given_name=given_name,
+            featured=find_featured_sentence(session, view.campaign_id, view.frame, document, line.member_id)
+            if is_open
+            else None,
             printed_person=get_last_printed_person(session, view.letter_id, line.member_id),
             marked=list_marked_titles(session, view, submission) if submission and is_open else (),
         ),

@@ -85,6 +85,24 @@ def resolve_coalition(
     )
 
 
+def list_missing_works(flagship: Mapping[str, Any], listed: Iterable[CoalitionWork]) -> list[CoalitionWork]:
+    """Return the works of one of `resolve_coalition`'s flagships that match none in *listed*."""
+    by_title = _index_by_title(listed)
+    return [
+        CoalitionWork((flagship["member"],), work["title"], work["titles"])
+        for work in flagship["works"]
+        if fold_text(work["title"]) not in by_title
+    ]
+
+
+def _match_titles(
+    titles: Iterable[str], works: Iterable[CoalitionWork], *, distinct: bool
+) -> list[CoalitionWork]:
+    by_title = _index_by_title(works)
+    matched = [by_title[title] for title in titles if title in by_title]
+    return [work for n, work in enumerate(matched) if not (distinct and work in matched[:n])]
+
+
 def _index_by_title(works: Iterable[CoalitionWork]) -> dict[str, CoalitionWork]:
     """Index works by each of their titles. The first work with a given title wins."""
     index: dict[str, CoalitionWork] = {}
@@ -115,6 +133,7 @@ def compute_coalition(
     words: Mapping[str, Text],
     *,
     wording: int = 1,
+    distinct: bool = False,
 ) -> dict[str, Any]:
     """Return the coalition paragraph's data as JSON. *wanted* is from `resolve_coalition`.
 
@@ -123,6 +142,8 @@ def compute_coalition(
     - ``categories``: the named members' industries, using *words* from `get_industry_labels`.
     - ``flagships``: names and works, in the order of *named*, which is the letter's order.
     - ``wording``: the version of the wording, unless it is the first.
+
+    With *distinct*, as from layout 9, a work that is featured under two of its titles appears once.
     """
     featured = {
         flagship["member"]: [fold_text(work["title"]) for work in flagship["works"]]
@@ -132,7 +153,9 @@ def compute_coalition(
     for work in works:
         for owner in owned.keys() & set(work.owners):
             owned[owner].append(work)
-    by_title = {member: _index_by_title(member_works) for member, member_works in owned.items()}
+    matched = {
+        member: _match_titles(titles, owned[member], distinct=distinct) for member, titles in featured.items()
+    }
     categories = (
         [words[backer.category] for backer in named if backer.category in words]
         if wanted["categories"]
@@ -146,11 +169,7 @@ def compute_coalition(
         "flagships": [
             {
                 "names": dict(backer.names),
-                "works": [
-                    _serialize_work(by_title[backer.member_id][title])
-                    for title in featured[backer.member_id]
-                    if title in by_title[backer.member_id]
-                ],
+                "works": [_serialize_work(work) for work in matched[backer.member_id]],
             }
             for backer in named
             if backer.member_id in featured

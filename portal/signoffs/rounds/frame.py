@@ -23,7 +23,7 @@ A frame is JSON, with texts keyed by language:
   ``prompt``, ``product_version``, ``work`` and ``addressee_only`` (only if true). One that a member
   offered has a ``salt``, and signers do not see its description (`redact_frame`).
 - ``paper``: ``letter`` if the brief or the association uses US Letter, otherwise absent.
-- ``translation`` and ``coalition`` (see `resolve_coalition`), if the brief has them.
+- ``translation`` and ``coalition`` (see `resolve_letter_coalition`), if the brief has them.
 
 Images are described as in `portal.lib.pdf.images`. A supplement reuses the original letter's frame
 without ``coalition`` and ``issuers``, has its own ``layout``, and adds ``supplements`` (reference and date).
@@ -32,7 +32,7 @@ without ``coalition`` and ``issuers``, has its own ``layout``, and adds ``supple
 from __future__ import annotations
 
 import secrets
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -60,7 +60,6 @@ from portal.signoffs.models import Decision, DeferredSignoff, RollEntry, Round, 
 from portal.signoffs.rounds import coalition
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from portal.signoffs.schedule.marks import describe_current_list
-from portal.works import service as works
 
 FORMAT: Final = "rensho/frame/1"
 CHANGE_MESSAGES: Final = {
@@ -73,22 +72,22 @@ CHANGE_MESSAGES: Final = {
 def resolve_letter_coalition(
     session: Session, letter: LetterView, lines: Iterable[RollLine]
 ) -> coalition.ResolvedCoalition | None:
-    """Resolve the brief's coalition settings against the roll, or return None if it has none."""
+    """Resolve the brief's coalition settings against the roll, or return None if it has none.
+
+    Titles stay as staff typed them, because a list can come with the signature. Each edition matches them
+    with the works that it lists. In a case that collects no lists, every title is unknown.
+    """
     config = letter.brief.get("coalition")
     if config is None:
         return None
-    roll = {line.member_id: line for line in lines}
-
-    def list_works(member_id: str) -> Iterator[coalition.CoalitionWork]:
-        submission = roll[member_id].submission_id
-        for row in works.load_submission_rows(session, submission) if submission else ():
-            titles = {"ja": row.title_ja, "en": row.title_en}
-            yield coalition.CoalitionWork(
-                (member_id,), row.title, {language: title for language, title in titles.items() if title}
-            )
-
+    typed = [
+        coalition.CoalitionWork((), title, {})
+        for flagship in config.get("flagships") or ()
+        if campaigns.load_campaign(session, letter.campaign_id).collects_works
+        for title in flagship.get("works") or ()
+    ]
     return coalition.resolve_coalition(
-        config, {member: line.names for member, line in roll.items()}, list_works
+        config, {line.member_id: line.names for line in lines}, lambda _member_id: typed
     )
 
 

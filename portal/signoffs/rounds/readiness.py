@@ -69,7 +69,7 @@ class RoundReadinessFacts:
     unsettled: int
     """The number of titles on the members' lists whose ownership is unresolved."""
     strangers: tuple[str, ...] = ()
-    """Flagship names and titles in the brief that match nothing on the roll."""
+    """Featured members that are not on the roll, and featured titles if no lists are collected."""
     seal: SealFacts | None = None
     """None if the caller has no information about the seal."""
     collects_works: bool = True
@@ -145,9 +145,9 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     elif facts.strangers:
         message = msg_plural(
             "The questionnaire gives %(names)s as an example, but it does not match any eligible member "
-            "or listed work and will be left out of the letter.",
+            "and will be left out of the letter.",
             "The questionnaire gives %(names)s as examples, but they do not match any eligible member "
-            "or listed work and will be left out of the letter.",
+            "and will be left out of the letter.",
             len(facts.strangers),
             names=join_clauses(quoted, together=True),
         )

@@ -179,7 +179,7 @@ def test_round_freezes_coalition_examples_and_preview_warns_of_unknown_ones(voti
     voting.open()
     frozen = voting.round.frame["coalition"]
     assert [entry["member"] for entry in frozen["flagships"]] == voting.member_ids[:2]
-    assert frozen["flagships"][1]["works"] == [{"title": "Work 1", "titles": {"ja": "作品1"}}]
+    assert frozen["flagships"][1]["works"] == [{"title": "作品1", "titles": {}}]
 
 
 @pytest.mark.parametrize("visibility", ["nothing", "counts", "names"])
@@ -209,7 +209,7 @@ def test_receipt_omits_other_members_coalition_examples(voting):
     voting.open()
     receipt = voting.sign(0)
     assert voting.member_ids[1] not in str(receipt.document)
-    assert "Work 1" not in str(receipt.document)
+    assert "作品1" not in str(receipt.document)
     assert verify_receipt(receipt.document)
 
 
@@ -250,3 +250,17 @@ def test_coalition_preview_excludes_approval_held_by_reservation(voting):
     text = preview_paragraph(voting, voting.staff)
     assert "one Member:" in text
     assert voting.names[1] not in text
+
+
+def test_coalition_preview_does_not_name_or_count_a_reader_that_declined(voting):
+    voting.open(visibility="counts")
+    voting.sign(1)
+    voting.sign(0, "decline", reason="Too strong.")
+    assert preview_paragraph(voting, voting.signatories[voting.member_ids[0]]) == "There is one Member."
+
+
+def test_work_featured_under_two_titles_appears_once():
+    titles = [{"title": title} for title in COMET.titles.values()]
+    wanted = {"categories": False, "flagships": [{"member": "m1", "works": titles}]}
+    (flagship,) = compute_coalition(wanted, 1, BACKERS[:1], [COMET], {}, distinct=True)["flagships"]
+    assert [work["title"] for work in flagship["works"]] == [COMET.title]
