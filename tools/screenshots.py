@@ -177,12 +177,12 @@ def capture_issue(staff: Person, officer: Person, folder: Path) -> Path:
 
 
 def _capture_delivery(staff: Person) -> None:
-    """Record the open letter's dispatch and capture its Delivery tab."""
-    staff.clicks("Delivery")
+    """Record the open letter's dispatch and capture its Correspondence tab."""
+    staff.clicks("Correspondence")
     staff.clicks("I sent it another way")
     staff.fills("Destination", "Legal Department, 1 Example Street")
     staff.clicks("Record dispatch")
-    staff.clicks("Delivery")
+    staff.clicks("Correspondence")
     _capture_small(staff, "delivery", "Record response")
 
 

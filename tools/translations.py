@@ -5,7 +5,8 @@ removed. ``--collect fr`` starts a catalogue for another language.
 
 The portal's languages are simply the catalogues that exist. One with the header ``X-Complete: yes`` must
 translate every message. In the others, missing messages are counted and appear in English. Every translation
-must use the same placeholders (``%(name)s``) as its message. Pages and emails must not call signing a vote.
+must use the same placeholders (``%(name)s``) as its message. Pages and emails must not call signing a vote,
+and their Japanese must use the glossary's terms.
 
 Messages are extracted from the source on each run, so that a new one cannot be missed.
 """
@@ -34,6 +35,25 @@ _MAY_SAY_VOTE = (
     "portal/signoffs/quorum/rules.py",
 )
 """The API's descriptions and the certificate's wording, which keep the term that they were released with."""
+_JAPANESE_TERMS = (
+    ("著作物", "(?<!本件)作品", ""),
+    ("著作物目録", "著作物一覧", ""),
+    ("回答控え", "受領証", ""),
+    ("草案", "下書き", ""),
+    ("対象会員", "名簿", ""),
+    ("成立要件", "定足数", ""),
+    ("タイトル", "題名", ""),
+    ("宛先送付版", "宛先版", ""),
+    ("ログイン", "サインイン", ""),
+    ("社", r"%\(\w+\)[sd]者", ""),
+    ("証拠", "資料", "exhibit"),
+    ("不承認", "(署名|承認)[をの]?辞退", ""),
+    ("公開", "公表", r"\bname[ds]?\b.*(public|confidential)"),
+    ("提示", "(?<!非)(?<!書簡の)公開(?!版)", r"revision|\bdraft (published|cannot|saved|has been saved)"),
+)
+"""Each term, a pattern for its variants, and a pattern for the English messages in which they are wrong."""
+_FROZEN_WORDING = "portal/signoffs/receipts/layout_v1_labels.py"
+"""The oldest receipts are verified against the catalogue's translations of this file's messages."""
 
 
 @cache
@@ -99,6 +119,21 @@ def find_vocabulary_problems(wanted: Catalog) -> list[str]:
         for name, line in message.locations
         if not name.startswith(_MAY_SAY_VOTE)
     ]
+
+
+def find_japanese_term_problems(wanted: Catalog, translated: Catalog) -> list[str]:
+    """Return one line per translation that uses a variant of a term in the glossary."""
+    problems = []
+    for message in wanted:
+        key = _key(message)
+        entry = translated.get(key, message.context)
+        if entry is None or any(name == _FROZEN_WORDING for name, _line in message.locations):
+            continue
+        for term, variants, english in _JAPANESE_TERMS:
+            variant = re.search(variants, " ".join(_forms(entry)))
+            if variant and re.search(english, key, re.IGNORECASE):
+                problems.append(f"{_format_location(message)}: say {term}, not {variant[0]}: {key}")
+    return problems
 
 
 def _forms(message: Message) -> list[str]:
@@ -185,6 +220,7 @@ def main(arguments: list[str], folder: Path = FOLDER) -> int:
         data = path.read_bytes()
         translated = read_po(io.BytesIO(data), locale=language)
         problems = find_catalogue_problems(source, translated, complete=is_declared_complete(data))
+        problems += find_japanese_term_problems(source, translated) if language == "ja" else []
         for line in problems:
             print(line)
         if problems:

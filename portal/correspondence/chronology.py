@@ -58,6 +58,12 @@ class Chronology:
     zone: ZoneInfo
 
     @property
+    def latest_response(self) -> CaseEvent | None:
+        """The recipient's most recent response that was not voided."""
+        responses = [event for event in self.events if event.kind == "response" and not event.void_reason]
+        return responses[-1] if responses else None
+
+    @property
     def external_events(self) -> list[CaseEvent]:
         """The events that a document for outsiders may report, without their details and files."""
         return [

@@ -164,7 +164,7 @@ def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberA
         row.channel,
         row.state,
         row.to_text,
-        row.tracking,
+        row.tracking if act.is_staff or not row.subject else None,  # For an email, it is the Message-ID.
         row.note if act.is_staff else None,
         _build_attachment(row.proof_name, row.proof_digest, sight),
         row.prepared_at,

@@ -18,6 +18,7 @@ from portal.core.permissions import Permission
 from portal.dashboard import board_queries
 from portal.dashboard.stages import LetterStage
 from portal.drafting import service as drafting
+from portal.drafting.wizard.service import has_saved_answers
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.members.names import get_order_rule_for_language, sort_members
@@ -101,6 +102,8 @@ class CampaignStatus:
     """Whether the round is open but about to close automatically, so that an officer can countersign."""
     needs_decision: bool = field(default=False, kw_only=True)
     """Whether staff must extend or end the round, even if the worker has yet to pause it."""
+    has_paused_questionnaire: bool = field(default=False, kw_only=True)
+    """Whether there are saved answers to the template's questionnaire, and no letter in progress."""
 
     @property
     def stage(self) -> LetterStage:
@@ -269,6 +272,9 @@ def get_letter_status(
         circulation=_find_circulation(session, letter, db.first_or_none(rounds)) if letter else None,
         is_finished=round_ is not None and has_all_answers and is_finished(session, round_, act.at),
         needs_decision=bool(round_ and verdict and _needs_decision(round_, verdict, act.at)),
+        has_paused_questionnaire=(
+            (letter is None or letter.abandoned_at is not None) and has_saved_answers(session, campaign.id)
+        ),
     )
 
 

@@ -15,6 +15,7 @@ from portal.core.i18n.messages import LazyMessage, join_messages, msg, msg_plura
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.correspondence.dto import CorrespondenceView, IssueCorrespondence
+from portal.correspondence.escalation.suggestions import EscalationStep, suggest_escalation_steps
 from portal.correspondence.inquiries import select_any_inquiry
 from portal.dashboard.progress import CampaignStatus, get_letter_status
 from portal.dashboard.stages import LetterStage
@@ -160,6 +161,14 @@ def sort_by_urgency(lines: Iterable[CampaignTodos]) -> list[CampaignTodos]:
 
 def get_next_step(board: CampaignStatus) -> TodoItem | None:
     """Return the step that advances the campaign, or None if the association can only wait."""
+    if board.has_paused_questionnaire:
+        return _build_campaign_todo(
+            board,
+            msg("Your answers are saved. Finish the questionnaire to create the letter."),
+            "drafting.brief",
+            msg("Continue questionnaire"),
+            Permission.letter_create,
+        )
     if board.letter is None or board.letter.abandoned_at is not None:
         return _build_campaign_todo(
             board,
@@ -421,6 +430,19 @@ def _list_correspondence_todos(
                 ),
                 overdue=True,
             )
+    yield from _list_rejection_todos(status, overview)
+
+
+def _list_rejection_todos(status: CampaignStatus, overview: CorrespondenceView) -> Iterable[TodoItem]:
+    """Yield a task for rejected demands, until staff follow up or move to litigation or settlement."""
+    demands = [
+        demand for demand in overview.demands if demand.last_mention.issue.is_in_force and not demand.overdue
+    ]
+    reason = suggest_escalation_steps(status.campaign.stage, demands).get(EscalationStep.statement)
+    if reason and status.issue is not None:
+        yield _build_campaign_todo(
+            status, reason, "correspondence.steps", msg("Next steps"), Permission.response_record
+        )
 
 
 def _list_delivery_todos(session: Session, entry: IssueCorrespondence) -> Iterable[TodoItem]:

@@ -195,7 +195,7 @@ def resend_message(session: Session, act: Actor, *, message_id: str) -> str:
     if row.state not in _UNDELIVERED:
         raise Conflict(msg("You can resend an email only if its delivery failed."))
     if row.template == COVER_NOTE:
-        raise Conflict(msg("To send the letter again, use its Delivery tab."))
+        raise Conflict(msg("To send the letter again, use its Correspondence tab."))
     if row.template in SECRET_LINK_TEMPLATES:
         raise Conflict(
             msg(

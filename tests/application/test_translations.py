@@ -144,18 +144,26 @@ def test_japanese_uses_one_term_per_concept(other: str, term: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("other", "term"),
+    ("english", "japanese", "path", "is_reported"),
     [
-        ("名簿", "対象会員"),
-        ("定足数", "成立要件"),
-        ("題名", "タイトル"),
-        ("著作物一覧", "著作物目録"),
-        ("宛先版", "宛先送付版"),
-        ("サインイン", "ログイン"),
+        ("Works list", "作品リスト", "templates/x.html", True),
+        ("Exhibit 1", "資料1", "templates/x.html", True),
+        ("Enclosures", "添付資料", "templates/x.html", False),
+        ("Declined", "署名を辞退", "templates/x.html", True),
+        ("Decline invitation", "招待を辞退", "templates/x.html", False),
+        ("%(n)s signed", "%(n)s者が署名", "templates/x.html", True),
+        ("Publish revision", "この版を公開", "templates/x.html", True),
+        ("Publish letter", "書簡を公開", "templates/x.html", False),
+        ("Receipt", "受領証", "templates/x.html", True),
+        ("Receipt", "受領証", "portal/signoffs/receipts/layout_v1_labels.py", False),
     ],
 )
-def test_japanese_catalogue_avoids_terms_kept_only_for_frozen_layouts(other: str, term: str) -> None:
-    assert other not in translations.catalogue("ja").read_text(encoding="utf-8"), f"use {term}"
+def test_vocabulary_check_reports_variants_of_japanese_terms(
+    english: str, japanese: str, path: str, is_reported: bool
+) -> None:
+    catalogue = Catalog()
+    catalogue.add(english, japanese, locations=[(path, 1)])
+    assert bool(translations.find_japanese_term_problems(catalogue, catalogue)) == is_reported
 
 
 @pytest.mark.parametrize("staff", ["entered", "confirmed"])

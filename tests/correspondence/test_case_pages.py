@@ -6,6 +6,7 @@ import pytest
 
 from portal import db
 from portal.correspondence import service
+from portal.correspondence.demand_status import Assessment
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.inquiries import raise_inquiry
@@ -84,3 +85,30 @@ def test_next_steps_says_that_the_letter_has_not_been_sent(app_and_letter):
     sent = service.ManualDelivery(service.DeliveryChannel.registered_post, "1 Example Street", AT)
     issued.run(service.record_delivery, sent=sent)
     assert "No delivery of" not in staff.get(path).text
+
+
+def record_response(issued, summary, assessment):
+    assessed = {demand.number: assessment for demand in issued.run(service.list_issue_demands)}
+    issued.run(service.record_response, received_at=AT, from_text="Legal", summary=summary, assessed=assessed)
+
+
+def test_member_reads_the_latest_response_before_the_deliveries(app_and_letter):
+    app, issued = app_and_letter
+    sent = service.ManualDelivery(service.DeliveryChannel.post, "1 Example Street", AT)
+    issued.run(service.record_delivery, sent=sent)
+    record_response(issued, "We will look into it.", Assessment.unanswered)
+    record_response(issued, "We will not stop.", Assessment.refused)
+    path = f"/campaigns/{issued.scenario.campaign_id}/correspondence"
+    page = client_of(app, issued.member(0)).get(path).text
+    assert page.index("We will not stop.") < page.index("Deliveries of") < page.index("We will look into it.")
+
+
+def test_rejected_demand_is_a_task_until_staff_follow_it_up(app_and_letter):
+    app, issued = app_and_letter
+    staff = client_of(app, issued.scenario.staff)
+    record_response(issued, "We will not stop.", Assessment.refused)
+    page = staff.get("/").text
+    assert "A demand has been rejected." in page
+    assert "No pending tasks" not in page
+    issued.run(escalation.start_follow_up_letter, deadline=date(2027, 9, 1), today=AT.date())
+    assert "A demand has been rejected." not in staff.get("/").text

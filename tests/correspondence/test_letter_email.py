@@ -186,6 +186,7 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
             None,
         )
         assert (delivery.state, delivery.tracking) == ("dispatched", message["Message-ID"])
+    assert {sent.tracking for sent in office.correspondence(office.issued.member(0)).deliveries} == {None}
     branding = mailer.get_mailer().branding()
     assert message["Reply-To"] == branding.contact
     signature = "\n".join(branding.format_signature(message["Content-Language"]))
@@ -242,7 +243,7 @@ def test_rejected_cc_fails_alone_is_hidden_from_members_and_cannot_be_resent_fro
 
     (logged,), _ = db.read(outbox.list_messages, office.staff, state="failed")
     assert (logged.repeatable, db.read(get_mail_warning, now()).failed) == (False, 0)
-    with pytest.raises(Conflict, match="Delivery tab"):
+    with pytest.raises(Conflict, match="Correspondence tab"):
         db.run(outbox.resend_message, office.staff, message_id=logged.id)
 
 

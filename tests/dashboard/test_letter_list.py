@@ -70,11 +70,11 @@ def test_discarded_letter_is_not_listed_and_queries_are_bounded_by_page(app, mon
 def test_issued_letter_is_finished_once_it_is_delivered(app_and_letter):
     app, letter = app_and_letter
     staff = client_for(app, letter.scenario.staff.person_id)
-    assert "Finished" not in staff.get("/").text
+    assert "No pending tasks" not in staff.get("/").text
     act = letter.scenario.staff
     delivery = letter.run(correspondence.prepare_delivery, channel=DeliveryChannel.courier, to_text="Labs")
     db.run(correspondence.dispatch_delivery, act, delivery_id=delivery.id, at=act.at, tracking="123-456")
-    assert letter.letter.reference in staff.get("/").text.partition("Finished")[2]
+    assert letter.letter.reference in staff.get("/").text.partition("No pending tasks")[2]
 
 
 def copy_issued_letter(session, _act, issue, number):

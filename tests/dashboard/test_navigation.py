@@ -10,6 +10,8 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
 from portal.dashboard.progress import get_current_letter
+from portal.drafting.wizard import service as wizard
+from portal.drafting.wizard.steps import WizardStep
 from tests.application.small_app import client_with_new_seat
 from tests.correspondence.conftest import app_and_letter
 from tests.signoffs.scenario import build_scenario
@@ -50,6 +52,26 @@ def test_campaign_summary_is_shown_until_there_is_a_letter(app):
     )
     client = client_with_new_seat(app, scenario.asked)
     assert "Tariffs on toys." in client.get(f"/campaigns/{current.id}/letter", follow_redirects=True).text
+
+
+def test_paused_questionnaire_is_the_next_step_until_it_is_cleared(app):
+    scenario = make_works_scenario()
+    staff, case = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}"
+    scope, answers = {"campaign_id": scenario.campaign_id}, {"jurisdictions": ["jp"]}
+    db.run(wizard.save_step, scenario.staff, **scope, step=WizardStep.law, answers=answers, version=0)
+    for path in ("/", f"{case}/status"):
+        assert f'href="{case}/brief"' in staff.get(path).text
+    assert staff.get(f"{case}/letter").location == f"{case}/brief"
+
+    db.run(wizard.reset_wizard, scenario.staff, **scope, brief={}, version=1)
+    assert "Write or upload the letter." in staff.get("/").text
+
+
+def test_contact_with_the_recipient_can_be_noted_before_the_first_letter(app):
+    scenario = make_works_scenario()
+    staff, case = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}"
+    assert f'href="{case}/correspondence">Correspondence<' in staff.get(f"{case}/status").text
+    assert staff.get(f"{case}/correspondence").text.count("Add note") == 1
 
 
 def test_former_checklist_redirects_to_the_signing_page(site, round_id):

@@ -122,7 +122,7 @@ def test_signing_stage_shows_progress_bar_deadline_and_primary_action_once(app):
     assert [(bar.get("value"), bar.get("max")) for bar in status.main.iter("meter")] == [("1", "4")]
     assert status.main.find(".//{*}line").get("x1") == "75.0%"
     assert status.text.count("Deadline") == 1
-    assert status.tabs == ["Status", "Letter", "Works", "Exhibits", "More"]
+    assert status.tabs == ["Status", "Letter", "Works", "Exhibits", "Correspondence", "More"]
     scenario.sign(1)
     scenario.sign(2)
     text = read_status(app, scenario).text
@@ -214,7 +214,7 @@ def test_issued_letter_stays_on_status_while_its_supplement_is_a_todo(app_and_le
     status = read_status(app, scenario)
     assert (status.path, status.stage) == (f"/rounds/{issued.round.id}", "Issued")
     assert status.todos[f"Supplement to {reference}: Out for signature"] == f"/rounds/{supplement.id}"
-    assert "Delivery" in status.tabs
+    assert "Correspondence" in status.tabs
     issued.run(letters.withdraw_issue, reason="Settled.")
     status = read_status(app, scenario)
     assert (status.stage, status.todos) == ("Withdrawn", {})

@@ -138,7 +138,7 @@ def record_partial_response_and_draft_follow_up(coalition: Coalition) -> None:
     staff.clicks("Create draft")
     staff.clicks("Publish revision")
     staff.fills("Changes and reasons", "We ask again.")
-    staff.clicks("Publish")
+    staff.clicks("Publish revision")
     staff.sees("Follow-up: ", "You have met it in part")
 
 

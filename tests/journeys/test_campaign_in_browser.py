@@ -206,7 +206,7 @@ def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
     sakura.sees("4 exhibits added.")
     sakura.clicks("Publish revision")
     sakura.fills("Changes and reasons", "The first revision, for your comments.")
-    sakura.clicks("Publish")
+    sakura.clicks("Publish revision")
     sakura.sees("Revision published.", "Example Motion Labs")
 
 

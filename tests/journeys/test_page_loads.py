@@ -273,7 +273,7 @@ def write_and_send_letter(sakura: Person, folder: Path) -> None:
     sakura.sees("4 exhibits added.")
     sakura.clicks("Publish revision")
     sakura.fills("Changes and reasons", "The first revision, for your comments.")
-    sakura.clicks("Publish")
+    sakura.clicks("Publish revision")
     sakura.clicks("Letters")
     sakura.clicks("Review and send")
     sakura.sees("Signers")

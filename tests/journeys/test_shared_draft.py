@@ -102,7 +102,7 @@ def publish_next_revision(sakura: Person) -> None:
     sakura.clicks("Edit draft")
     sakura.clicks("Publish revision")
     sakura.fills("Changes and reasons", "The letter will be public.")
-    sakura.clicks("Publish")
+    sakura.clicks("Publish revision")
     sakura.sees("Revision published.", "We will publish this letter")
 
 

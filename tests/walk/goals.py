@@ -82,7 +82,7 @@ DELIVER = Goal(
 RECORD_DELIVERY = Goal(
     "record a delivery",
     _SECRETARY,
-    ("^Record dispatch", "^I sent it another way", "^(Send to recipient|Delivery)$", *_TO_STATUS),
+    ("^Record dispatch", "^I sent it another way", "^(Send to recipient|Correspondence)$", *_TO_STATUS),
 )
 PUBLISH = Goal("publish", _STAFF, ("^Publish( letter| now)?$", *_TO_ISSUE))
 SUPPLEMENT = Goal("add signers", _SECRETARY, (_SEND, _CODE, "^Add signers", *_TO_ISSUE))
@@ -119,19 +119,21 @@ ADD_SUPPORTERS = Goal("add late supporters", _STAFF, ("^Countersign and add", "^
 WRITE = Goal("write demands", _SECRETARY, ("^Save and continue", *_TO_EDITOR, "^Review and send"))
 WITHDRAW = Goal("withdraw", _SIGNER, WITHDRAW_SUPPORT.labels)
 REMOVE_NAME = Goal("remove the name", _SIGNER, ("^Remove name", "^Remove our name", _CODE, "^View your"))
-RECORD_REPLY = Goal("record a reply", _SECRETARY, ("^Record response", "^Delivery$"))
+RECORD_REPLY = Goal("record a reply", _SECRETARY, ("^Record response", "^Correspondence$"))
 _TO_CASE = ("^View responses", _CODE, "^View your")
 ENQUIRE = Goal("raise an enquiry", _SIGNER, ("^Send enquiry", "^Submit an enquiry", *_TO_CASE))
-SHARE_FILES = Goal("share files", _SECRETARY, ("^Save$", "^Delivery$"))
+SHARE_FILES = Goal("share files", _SECRETARY, ("^Save$", "^Correspondence$"))
 OFFER_EVIDENCE = Goal("offer evidence", _SIGNER, ("^Offer evidence", _CODE, "^View your"))
-REQUEST_MANDATES = Goal("request mandates", _SECRETARY, ("^Request mandates", "^Next steps", "^Delivery$"))
+REQUEST_MANDATES = Goal(
+    "request mandates", _SECRETARY, ("^Request mandates", "^Next steps", "^Correspondence$")
+)
 GRANT_MANDATE = Goal("grant a mandate", _SIGNER, ("^Grant mandate", "^Mandate to negotiate", *_TO_CASE))
 RECORD_OPINION = Goal(
-    "record an opinion", _SECRETARY, ("^Record opinion", "^Record counsel", "^Next steps", "^Delivery$")
+    "record an opinion", _SECRETARY, ("^Record opinion", "^Record counsel", "^Next steps", "^Correspondence$")
 )
 MERGE = Goal("merge two members", _SECRETARY, ("^Merge records", "^Merge with"))
 FOLLOW_UP = Goal(
-    "follow up", _SECRETARY, ("^Create draft", "^Prepare follow-up", "^Next steps", "^Delivery$")
+    "follow up", _SECRETARY, ("^Create draft", "^Prepare follow-up", "^Next steps", "^Correspondence$")
 )
 
 WAIT = Goal("wait", ())

@@ -13,6 +13,7 @@ from portal.core.permissions import Permission
 from portal.dashboard.member_letters import find_current_stage
 from portal.dashboard.views.base import bp
 from portal.drafting import service as drafting
+from portal.drafting.wizard.service import has_saved_answers
 from portal.evidence.service import select_any_exhibit
 from portal.letters.register.queries import select_any_sealed_issue
 from portal.signoffs.requests.stage import Stage
@@ -52,12 +53,15 @@ def letter(campaign_id: str) -> ResponseReturnValue:
     """Redirect to the text of the campaign's letter, or to the list unless there is exactly one.
 
     Supplements do not count: they have the original's text. A member goes to its own page for the case.
+    A paused questionnaire takes the place of the first letter.
     """
     act = current_actor()
     if not act.is_staff:
         return redirect_to_member_page(campaign_id)
     letters = db.read(drafting.list_letters, act, campaign_id=campaign_id)
     letters = tuple(view for view in letters if not view.supplements)
+    if not letters and act.may(Permission.letter_create) and db.fetch(has_saved_answers, campaign_id):
+        return redirect(url_for("drafting.brief", campaign_id=campaign_id), 303)
     if len(letters) != 1:
         return redirect(url_for("drafting.letters", campaign_id=campaign_id), 303)
     [only_letter] = letters

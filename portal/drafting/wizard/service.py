@@ -116,6 +116,11 @@ def get_wizard_state(session: Session, act: Actor, *, campaign_id: str) -> Wizar
     return WizardState(saved, context, errors, sum(stored.version for stored in saved.values()))
 
 
+def has_saved_answers(session: Session, campaign_id: str) -> bool:
+    """Return True if the wizard holds answers that are not yet a letter. The caller checks access."""
+    return any(session.scalars(sa.select(BriefPart.answers).filter_by(campaign_id=campaign_id)).all())
+
+
 def save_step(
     session: Session,
     act: Actor,

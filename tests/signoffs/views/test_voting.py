@@ -50,7 +50,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     draft_id = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
     assert "一般社団法人架空コンテンツ協会" in site.get(staff, f"/drafts/{draft_id}/edit")
     site.post(staff, f"/drafts/{draft_id}/publish", note="First.", kind="material")
-    assert "Not published" not in site.get(staff, f"/campaigns/{scenario.campaign_id}/letters")
+    assert "Staff only" not in site.get(staff, f"/campaigns/{scenario.campaign_id}/letters")
     scenario.letter_id = draft_id
     round_id = open_vote_by_form(site)
     assert "Quorum not met" in site.get(staff, f"/rounds/{round_id}")
