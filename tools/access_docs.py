@@ -196,7 +196,7 @@ on that content.
 | A member's own details, users, works lists, answers, reservations and inquiries | All | All |
 | Another member's works, users, comments and reservations | Nothing | All |
 | Who has signed, before the letter is issued | Nothing, unless the round shares counts or names | All |
-| Shared works | A shared identifier or URL, or ownership that staff assigned | Which members list it |
+| Shared works | A match with a public entry, once staff ask or decide | Which members list it |
 | An issued letter | The public edition: signatories at once, those that declined once it is published, \
 and others once it is delivered or published. \
 Named signatories also get the recipient edition if the association's settings allow it | \

@@ -1,16 +1,22 @@
-"""Header lookups that the shared table pipeline has replaced, and unused limits of works lists."""
+"""Header lookups that the shared table pipeline has replaced, unused limits, and former uses of claims."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage
 from portal.lib.tables.header import HEADER_SEARCH_ROWS, find_header
 from portal.lib.tables.headings import HeadingMatcher
 from portal.lib.tables.mapping import map_columns, sample_values
 from portal.lib.tables.schema import TableField, TableSchema
+from portal.works import service as works
+from portal.works.claim_rules import DIFFERENT_WORKS
 from portal.works.fields.columns import (
     TITLE_FIELDS,
     ColumnMapping,
@@ -19,6 +25,8 @@ from portal.works.fields.columns import (
     list_synonyms,
 )
 from portal.works.fields.schema import WORKS_SCHEMA
+from portal.works.matching.keys import unpack_match_keys
+from portal.works.models import SubmittedKeys
 
 _HEADINGS_SCHEMA: Final = TableSchema(
     "works",
@@ -96,3 +104,32 @@ def guess_columns(
 def guess_headerless_mapping(columns: Sequence[Sequence[str]]) -> ColumnMapping:
     """Guess the mapping of a table that has no header row."""
     return guess_columns(ColumnMapping(-1, ("",) * len(columns), (None,) * len(columns)), columns)
+
+
+def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:
+    """Have the members mark every title that another also claims as jointly owned; return the count.
+
+    Doubtful matches are marked as different works instead, and are not counted.
+    """
+    titles: set[str] = set()
+    for act in acts:
+        assert act.member_id is not None
+        scope = {"campaign_id": campaign_id, "member_id": act.member_id}
+        claims = [claim for claim in db.read(works.list_own_claims, act, **scope) if claim.needs_action]
+        if keys := [claim.key for claim in claims if claim.is_doubtful]:
+            db.run(works.answer_claims, act, **scope, keys=keys, answer=DIFFERENT_WORKS)
+        if keys := [claim.key for claim in claims if not claim.is_doubtful]:
+            db.run(works.mark_joint, act, **scope, keys=keys)
+            titles.update(keys)
+    return len(titles)
+
+
+def filter_submitted_keys(
+    session: Session, submission_id: str | None, hashes: Collection[str]
+) -> frozenset[str]:
+    """Return those *hashes* (as for `find_numbers_by_key`) that a work in the submission has."""
+    packed = session.get(SubmittedKeys, submission_id) if submission_id else None
+    if packed is None:
+        return frozenset()
+    keys = frozenset(unpack_match_keys(packed.keys))
+    return frozenset(digest for digest in hashes if unpack_match_keys(bytes.fromhex(digest)[:8])[0] in keys)

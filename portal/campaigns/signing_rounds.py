@@ -9,6 +9,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns.letter_options import load_letter_options
 from portal.campaigns.models import Campaign
+from portal.core.layouts import prints_lists_as_signed
 from portal.db import Id, Instant, Json
 
 # These tables belong to higher layers, whose models cannot be imported here. They are only read.
@@ -53,6 +54,13 @@ def has_issued_letter(session: Session, campaign_id: str) -> bool:
     """Return True if a round of the campaign was frozen for issuing."""
     in_case = LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
     return bool(session.scalar(sa.select(sa.exists().where(*in_case, ROUNDS.c.frozen_at.is_not(None)))))
+
+
+def omits_disputed_works(session: Session, campaign_id: str) -> bool:
+    """Return True if a letter is out for signature under the earlier rule, which omits unresolved claims."""
+    in_case = LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
+    frames = session.scalars(sa.select(ROUNDS.c.frame).where(*in_case, ROUNDS.c.state == "open")).all()
+    return not all(map(prints_lists_as_signed, frames))
 
 
 def is_numbered(session: Session, letter_id: str) -> bool:

@@ -27,3 +27,8 @@ def is_short_supplement(letter: Mapping[str, Any]) -> bool:
     Its record has the text that was signed, but no exhibits. Its file has none of a finished PDF's pages.
     """
     return "supplements" in letter and letter.get("layout", UNRECORDED) >= 9
+
+
+def prints_lists_as_signed(frame: Mapping[str, Any]) -> bool:
+    """Return False for a round that leaves out the works whose ownership is unresolved."""
+    return bool(frame.get("layout", UNRECORDED) >= 9)

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
+from portal.core.layouts import prints_lists_as_signed
 from portal.core.permissions import Permission
 from portal.dashboard import board_queries
 from portal.dashboard.stages import LetterStage
@@ -260,6 +261,7 @@ def get_letter_status(
     verdict = tally.get_displayed_verdict(session, round_, act.at) if round_ else None
     may_be_issued = any(view.state != "open" for view in rounds)
     has_all_answers = verdict is not None and not verdict.tally.unanswered
+    omits_disputed = round_ and round_.state == "open" and not prints_lists_as_signed(round_.frame)
     return CampaignStatus(
         campaign=campaign,
         letter=letter,
@@ -267,7 +269,9 @@ def get_letter_status(
         verdict=verdict,
         issue=letters.find_letter_issue(session, letter.id) if letter and may_be_issued else None,
         asked=0,
-        claims=works.count_open_claims(session, campaign.id) if campaign.collects_works else 0,
+        claims=works.count_open_claims(session, campaign.id)
+        if campaign.collects_works and omits_disputed
+        else 0,
         objections_until=tally.get_objection_deadline(session, round_, act.at) if round_ else None,
         circulation=_find_circulation(session, letter, db.first_or_none(rounds)) if letter else None,
         is_finished=round_ is not None and has_all_answers and is_finished(session, round_, act.at),

@@ -322,7 +322,7 @@ def _list_name_todos(session: Session, round_: signoffs.RoundView) -> Iterable[T
 
 
 def _list_claim_todos(status: CampaignStatus) -> Iterable[TodoItem]:
-    """Yield a task for the unresolved ownership claims."""
+    """Yield a task for the unresolved ownership claims, which only a round before layout 9 counts."""
     if status.claims:
         yield _build_campaign_todo(
             status,

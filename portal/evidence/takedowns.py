@@ -132,13 +132,7 @@ def _get_rejection_reason(
             title=line,
             numbers=numbers,
         )
-    is_disputed = not_owned.get(matches[0].number)
-    if is_disputed:
-        return msg(
-            "Another member has also listed “%(title)s”. Resolve the ownership of this work first.",
-            title=line,
-        )
-    if is_disputed is not None:
+    if matches[0].number in not_owned:
         return msg(
             "“%(title)s” is not listed as this company’s work, so it cannot be included in the notice.",
             title=line,

@@ -331,8 +331,6 @@ def _submit_works_lists(
             act, parsed = context.member(member_ids[code]), lists.pop(code)
             scenario.submit_works_file(act, campaign_id, parsed.data, parsed.path.name, result=parsed.result)
             step()
-    with context.report.phase(msg("Joint works"), 0) as step:
-        step(scenario.settle_claims(map(context.member, member_ids.values()), campaign_id))
 
 
 def _check_against_list(context: _RehearsalContext, campaign_id: str, path: Path, data: bytes) -> None:

@@ -38,7 +38,6 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import signatures
 from portal.signoffs.answers.entry import build_own_entry
 from portal.works import service as works
-from portal.works.claim_rules import DIFFERENT_WORKS
 from portal.works.formats.spreadsheet import ReadResult
 from portal.works.published_lists.tasks import ListUpload, enqueue_check
 
@@ -289,24 +288,6 @@ def enqueue_list_check(
     """Upload a published list for the worker to compare. It is named after its file, and dated today."""
     upload = ListUpload(campaign_id, file_name, file_name, act.at.date().isoformat(), house.passing.put(data))
     db.run(enqueue_check, act, upload=upload)
-
-
-def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:
-    """Have the members mark every title that another also claims as jointly owned; return the count.
-
-    Doubtful matches are marked as different works instead, and are not counted.
-    """
-    titles: set[str] = set()
-    for act in acts:
-        assert act.member_id is not None
-        scope = {"campaign_id": campaign_id, "member_id": act.member_id}
-        claims = [claim for claim in db.read(works.list_own_claims, act, **scope) if claim.needs_action]
-        if keys := [claim.key for claim in claims if claim.is_doubtful]:
-            db.run(works.answer_claims, act, **scope, keys=keys, answer=DIFFERENT_WORKS)
-        if keys := [claim.key for claim in claims if not claim.is_doubtful]:
-            db.run(works.mark_joint, act, **scope, keys=keys)
-            titles.update(keys)
-    return len(titles)
 
 
 def approve_round(

@@ -169,6 +169,23 @@ def resolve_claim(
     )
 
 
+def resolve_listing(
+    answers: Mapping[str, ClaimAnswer | None], ruling: ClaimRuling | None = None, *, is_doubtful: bool = False
+) -> ClaimResolution:
+    """Return how a letter lists a work. Unlike that of `resolve_claim`, the result is always resolved.
+
+    A decision stands for the members that it covered. Every other claimant's entry is listed separately, so
+    a further list changes nothing for the rest.
+    """
+    claimants = frozenset(member_id for member_id, answer in answers.items() if answer is None or answer.ours)
+    answered = {member_id for member_id in claimants if answers[member_id]}
+    for parties in (claimants, claimants & (ruling.among if ruling else answered)):
+        decided = resolve_claim({key: answers[key] for key in parties}, ruling, is_doubtful=is_doubtful)
+        if decided.is_resolved:
+            return replace(decided, separate=decided.separate | (claimants - parties))
+    return ClaimResolution(ClaimState.different, separate=claimants)
+
+
 def _state_for_owners(owners: frozenset[str]) -> ClaimState:
     return (ClaimState.nobodys, ClaimState.single)[len(owners)] if len(owners) < 2 else ClaimState.joint
 

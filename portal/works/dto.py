@@ -10,7 +10,7 @@ from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
-from portal.works.claim_rules import ClaimAnswer, ClaimResolution, MemberClaimStatus
+from portal.works.claim_rules import ClaimAnswer, ClaimResolution, ClaimRuling, MemberClaimStatus
 from portal.works.fields.columns import ColumnMapping, WorkField
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import ReadOptions, RowProblem
@@ -160,11 +160,15 @@ class WorkClaim:
     reason: str | None
     is_doubtful: bool = False
     title_only_ids: frozenset[str] = frozenset()
-    """The claimants that only a title links. Their entries stay in the letter, and they are not notified."""
+    """The claimants that only a title links. Their entries stay in the letter, even before layout 9."""
+    asked_ids: frozenset[str] = frozenset()
+    """The members that staff have asked about the work."""
+    ruling: ClaimRuling | None = None
+    """The latest staff ruling, even if it does not cover every current claimant."""
 
     @property
     def omitted_ids(self) -> frozenset[str]:
-        """The IDs of the claimants whose entries are left out of the letter until the claim is resolved."""
+        """The IDs of the claimants whose entries a letter before layout 9 omits while the claim is open."""
         waiting = self.claimant_ids - self.finding.separate - self.title_only_ids
         return frozenset() if self.is_resolved else waiting
 
@@ -201,7 +205,7 @@ class OwnClaim:
     ruled: bool
     is_doubtful: bool = False
     is_title_only: bool = False
-    """Whether the member is in `WorkClaim.title_only_ids`, and so must not be shown the claim."""
+    """Whether the member is in `WorkClaim.title_only_ids`."""
 
     @property
     def needs_action(self) -> bool:

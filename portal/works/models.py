@@ -359,7 +359,7 @@ class WorkBigram(Base):
 
 
 class ClaimDecision(Base):
-    """A member's answer or a staff ruling (null ``member_id``) on a claim. The latest one applies."""
+    """A member's answer or staff's ruling or question (null ``member_id``) on a claim. The latest applies."""
 
     __tablename__ = "works_claim"
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from portal.works.claims.derivation import may_have_claims
-from portal.works.claims.emails import notify_new_claims
+from portal.works.claims.emails import ask_claimants, find_askable_claims, notify_new_claims
 from portal.works.claims.restrictions import (
     Restrictions,
     ScheduleBasis,
@@ -134,6 +134,7 @@ __all__ = [
     "accept_submission",
     "accept_submissions",
     "answer_claims",
+    "ask_claimants",
     "build_works_schedule",
     "capture_schedule_basis",
     "clean_up_staged_rows",
@@ -143,6 +144,7 @@ __all__ = [
     "count_works_by_consent",
     "delete_row",
     "discard_upload",
+    "find_askable_claims",
     "find_restrictions",
     "find_unowned_works",
     "find_works",

@@ -277,14 +277,12 @@ def test_holds_and_claims_are_no_longer_todos_after_issue(app_and_letter, monkey
         has_correspondence=False,
     )
     monkeypatch.setattr(todo, "_query_pending", lambda *_args: [pending])
-    monkeypatch.setattr(progress.works, "count_open_claims", lambda *_args: 1)
     assert list_todos(issued.scenario) == []
     brief = brief_from_toml(EXAMPLE.encode())
     db.run(
         drafting.create_letter, issued.scenario.staff, campaign_id=issued.scenario.campaign_id, brief=brief
     )
     assert list_todos(issued.scenario)[1:] == [
-        "1 work is on several members’ lists.",
         "1 item is awaiting competition law review.",
     ]
 

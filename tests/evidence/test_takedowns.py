@@ -173,7 +173,7 @@ def test_takedown_notice_reports_an_error_for_each_unusable_title(database, file
     hidden = WorkRow("夜の市", consent=WorkListing.addressee)
     [mist] = with_urls(MIST)
     submission = scenario.submit_works(scenario.one, mist, SALT, replace(SALT, kind=WorkKind.tv), hidden)
-    scenario.submit_works(scenario.other, mist, ROCKET)  # MIST now has an unsettled claim.
+    scenario.submit_works(scenario.other, mist, ROCKET)  # A match is no error.
     exhibit = add_exhibit(scenario, files, "動画", "https://x.example/1")
     with pytest.raises(ValidationError) as error:
         build_notice(
@@ -188,7 +188,6 @@ def test_takedown_notice_reports_an_error_for_each_unusable_title(database, file
             "is not in the works list",
             "2, 3",
             "is not listed publicly",
-            "Another member has also listed",
             "is not in the works list",
         ),
         messages,
@@ -203,7 +202,7 @@ def test_takedown_notice_reports_an_error_for_each_unusable_title(database, file
     )  # the owner may disclose it
 
 
-def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(database, files):
+def test_takedown_notice_rejects_works_that_are_disclaimed_or_owned_by_others(database, files):
     """This covers duplicate rows of the work, whether staff or the member itself decided the claim."""
     scenario = make_works_scenario()
     duplicate = replace(MIST, code="2", title_en="")
@@ -217,7 +216,6 @@ def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(data
             build_notice(scenario, scenario.one, submission.id, {exhibit.id: numbers.replace(" ", "\n")})
         return [str(problem.sentence) for problem in error.value.problems]
 
-    assert ["Another member has also listed" in message for message in list_errors()] == [True] * 3
     claims = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     owners = {claim.key: [scenario.other.member_id] for claim in claims}
     scope = {"campaign_id": scenario.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}

@@ -152,14 +152,6 @@ def sign(journey, user, company, *, naming=None, has_code=False):
     user.see("Your answer has been recorded.")
 
 
-def declare_joint_ownership(user):
-    user.press("Back to letter")
-    user.press("View list")
-    user.activate(user.page.locator("main a[href*='/claims']").first)
-    user.press("Select all on this page")
-    user.press("Mark as jointly owned")
-
-
 def rewrite(user, label, old, new):
     """Replace the paragraph that contains *old* in the rich-text editor."""
     editor = user.page.get_by_role("textbox", name=user.translate(label))
@@ -297,7 +289,9 @@ def check_edition(journey, secretary, edition, companies, named):
         assert strip_whitespace(sentence) in text
     named_titles = set().union(*(company.titles for company in named))
     rows = list(csv.DictReader(io.StringIO(files["schedule.csv"].decode("utf-8-sig"))))
-    assert sorted(row["title"] for row in rows) == sorted(named_titles)
+    assert sorted(row["title"] for row in rows) == sorted(
+        title for company in named for title in company.titles
+    )
     every_title = set().union(*(company.titles for company in companies))
     assert {title for title in every_title if strip_whitespace(title) in text} == named_titles
 
@@ -348,7 +342,6 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, 
         user = open_email(journey, company, PLEASE_SIGN)
         submit_list(journey, user, company)
         sign(journey, user, company, naming=naming, has_code=True)
-    declare_joint_ownership(user)
     correct_typo(secretary, status)
     secretary.see("3 of 6 signed")
 
@@ -364,7 +357,6 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, 
         user = open_email(journey, company, SIGN_AGAIN)
         user.see(REASON)
         sign(journey, user, company, naming=naming)
-    declare_joint_ownership(user)
     decline(journey, delta)
 
     journey.countersign(secretary)

@@ -106,9 +106,9 @@ def test_rehearsal_prints_phases_counts_and_times_without_control_characters(com
     assert "Members and invitations: 4" in lines
     assert "Approvals: 4" in lines
     assert re.search(r"phase.*count.*seconds", run.stdout)
-    assert re.search(r"Joint works\W+1\W+\d+\.\d\d", run.stdout)
+    assert re.search(r"Approvals\W+4\W+\d+\.\d\d", run.stdout)
     assert re.search(r"Public edition of FCA-R-\S+", run.stdout)
-    assert "(4 of 4 members named, 5 works): This file is a genuine rehearsal copy." in run.stdout
+    assert "(4 of 4 members named, 6 works): This file is a genuine rehearsal copy." in run.stdout
 
 
 @pytest.mark.integration
@@ -155,14 +155,20 @@ def test_letter_lists_members_in_japanese_and_english_in_the_declared_order(out,
 
 
 @pytest.mark.parametrize("edition", EDITIONS)
-def test_joint_work_is_listed_once_with_both_owners(out, edition):
+def test_shared_work_is_listed_under_each_company(out, edition):
     rows = read_schedule(out, edition)
     assert sorted(row["title"] for row in rows) == sorted(
-        ["ねこ町郵便局", "霧の灯台守", "髙橋さんの塔", "ほうき星の台所", "Le Phare aux œufs d'été"]
+        [
+            "ねこ町郵便局",
+            "霧の灯台守",
+            "霧の灯台守",
+            "髙橋さんの塔",
+            "ほうき星の台所",
+            "Le Phare aux œufs d'été",
+        ]
     )
-    (joint,) = [row for row in rows if row["title"] == "霧の灯台守"]
-    assert joint["owners_ja"] == "髙橋映像株式会社 | 𠮷田アニメーション合同会社"
-    assert joint["owners_en"] == "Takahashi Eizo Inc. | Yoshida Animation Studio"
+    owners = [row["owners_en"] for row in rows if row["title"] == "霧の灯台守"]
+    assert owners == ["Takahashi Eizo Inc.", "Yoshida Animation Studio"]
 
 
 @pytest.mark.integration
@@ -446,7 +452,7 @@ def catalogue(shared_data: Path, tmp_path_factory: pytest.TempPathFactory) -> Pa
     source = shared_data / "catalogue"
     run = run_command(folder / "var", "rehearse", source / "members.csv", source / "works", folder / "out")
     assert run.returncode == 0, run.stdout + run.stderr
-    assert "36 of 36 members named, 2,030 works" in run.stdout
+    assert "36 of 36 members named, 2,070 works" in run.stdout
     return folder / "out"
 
 
@@ -498,7 +504,7 @@ def test_catalogue_letter_names_all_companies_in_both_languages_in_gojuon_order(
 
 
 @pytest.mark.shared("catalogue")
-def test_catalogue_schedule_lists_every_work_exactly_once(catalogue, shared_data):
+def test_catalogue_letter_prints_every_list_whole_with_no_overlap_settled(catalogue, shared_data):
     owners_by_url: dict[str, set[str]] = {}
     row_count = 0
     with (shared_data / "catalogue" / "members.csv").open(encoding="utf-8-sig", newline="") as file:
@@ -517,16 +523,15 @@ def test_catalogue_schedule_lists_every_work_exactly_once(catalogue, shared_data
     )
     for edition in EDITIONS:
         schedule = read_schedule(catalogue, edition)
-        assert len(schedule) == 2030
-        assert [int(row["number"]) for row in schedule] == list(range(1, 2031))
-        assert sum(" | " in row["owners_en"] for row in schedule) == 40
+        assert len(schedule) == 2070
+        assert [int(row["number"]) for row in schedule] == list(range(1, 2071))
         runs = [owners for owners, _ in groupby(row["owners_en"] for row in schedule)]
-        assert len(runs) == len(set(runs))  # Joint works do not interrupt an owner's rows.
-        owners = sorted(sorted(row["owners_en"].split(" | ")) for row in schedule)
-        assert owners == sorted(sorted(owner_names) for owner_names in owners_by_url.values())
+        assert len(runs) == len(set(runs))
+        owners = sorted(row["owners_en"] for row in schedule)
+        assert owners == sorted(name for owner_names in owners_by_url.values() for name in owner_names)
         record = read_record(catalogue, edition)
-        assert record["schedule"]["works"] == 2030
-        assert sum(record["schedule"]["by_kind"].values()) == 2030
+        assert record["schedule"]["works"] == 2070
+        assert sum(record["schedule"]["by_kind"].values()) == 2070
 
 
 @pytest.mark.shared("catalogue")

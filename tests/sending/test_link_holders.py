@@ -135,9 +135,14 @@ def test_returned_works_list_is_emailed_to_signer_and_delegate(office, holders):
     assert names == {JANE: "Jane Smith", OMAR: "Omar Diaz"}
 
 
-def test_ownership_claims_are_emailed_to_signers_of_both_companies(office, holders):
+def test_ownership_claims_are_emailed_to_signers_of_both_companies(office, holders, monkeypatch):
+    monkeypatch.setattr(
+        "portal.works.claims.emails.filter_public_members", lambda _session, _campaign, ids: ids
+    )
     holders[YUI].submit_list("Alpha Voyage")
-    works.notify_new_claims(office.staff, {"submission_id": holders[OMAR].submit_list("Alpha Voyage").id})
+    campaign_id = holders[OMAR].submit_list("Alpha Voyage").campaign_id
+    keys = db.fetch(works.find_askable_claims, campaign_id)
+    db.run(works.ask_claimants, office.staff, campaign_id=campaign_id, keys=keys)
     assert read_emails("works/claimed").keys() == {JANE, YUI}
 
 

@@ -142,7 +142,7 @@ def return_submission(session: Session, act: Actor, submission_id: Id, body: Rea
 
 @api.route("GET /campaigns/{campaign_id}/claims", READ, msg("List works claimed by more than one member"))
 def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Claim]:
-    """List the works that several members claim. The letter omits each until its claims are resolved."""
+    """List the works that several members claim. An unresolved claim does not change a new letter."""
     campaign_claims = works.list_work_claims(
         session, act, campaign_id=campaigns.get_campaign(session, act, campaign_id).id
     )

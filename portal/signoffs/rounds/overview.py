@@ -9,6 +9,7 @@ from datetime import datetime
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
+from portal.core.layouts import prints_lists_as_signed
 from portal.core.permissions import Permission
 from portal.notifications.outbox import SendingProgress
 from portal.signoffs import service, tally
@@ -67,7 +68,7 @@ def get_round_overview(
     submissions = works.get_latest_submissions(session, view.campaign_id) if can_close else {}
     until = tally.get_objection_deadline(session, view, act.at)
     has_details = is_open and with_details
-    has_claims = bool(submissions and works.count_open_claims(session, view.campaign_id))
+    may_omit_works = bool(submissions) and not prints_lists_as_signed(view.frame)
     return RoundOverview(
         is_open=is_open,
         can_close=can_close,
@@ -76,7 +77,7 @@ def get_round_overview(
         closes_automatically=has_details and progress.is_sent_for_signature(session, view.id),
         unsigned_lists=len(find_unsigned_lists(session, view, answers.values(), submissions)),
         disputed_entries=count_disputed_works(session, view.id, view.campaign_id, answers.values())
-        if has_claims
+        if may_omit_works
         else 0,
         reservations=tuple(answer for answer in answers.values() if answer.reservation),
         approvals=review_approvals(session, act, view=view),

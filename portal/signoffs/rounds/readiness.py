@@ -66,8 +66,8 @@ class RoundReadinessFacts:
     """The number of officers whose authority is verified."""
     officers_free: int
     """How many of them separation of duties would allow to countersign if the actor opened the round."""
-    unsettled: int
-    """The number of titles on the members' lists whose ownership is unresolved."""
+    unsettled: int = 0
+    """Unused. Released programs pass it."""
     strangers: tuple[str, ...] = ()
     """Featured members that are not on the roll, and featured titles if no lists are collected."""
     seal: SealFacts | None = None
@@ -128,13 +128,6 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
                 "works",
             )
         )
-    if facts.unsettled:
-        message = msg_plural(
-            "%(n)s work has unresolved ownership claims and will not be listed in the letter.",
-            "%(n)s works have unresolved ownership claims and will not be listed in the letter.",
-            facts.unsettled,
-        )
-        results.append(CheckResult("claims", Severity.mind, message, "claims"))
     quoted = [msg("“%(name)s”", name=name) for name in facts.strangers]
     if facts.strangers and not facts.collects_works:
         message = msg(

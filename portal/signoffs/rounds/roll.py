@@ -164,18 +164,12 @@ def collect_readiness_facts(
             if revision
             else officers
         ),
-        unsettled=len(works.list_unsettled_claims(session, letter.campaign_id, _get_submission_ids(lines))),
         # A follow-up has no origins. It inherits its featured members, so staff could not correct them.
         strangers=coalition.unknown if coalition and letter.origins else (),
         seal=seal,
         collects_works=campaign.collects_works,
         allows_empty_roll=rule["condition"] == NO_MINIMUM,
     )
-
-
-def _get_submission_ids(lines: tuple[RollLine, ...]) -> dict[str, str]:
-    """Return the ids of the submissions that would make up the schedule of works, by member id."""
-    return {line.member_id: line.submission_id for line in lines if line.submission_id is not None}
 
 
 def _collect_member_facts(

@@ -30,7 +30,7 @@ from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.schedule import snapshots
 from portal.signoffs.schedule.returned_lists import list_inclusions
 from portal.signoffs.sign_on.entries import restrict_entries
-from portal.works.service import list_removed_numbers, load_submission_rows
+from portal.works.service import ScheduleRow, list_removed_numbers, load_submission_rows
 from portal.works.submissions.latest import list_returned_submission_ids
 
 _DIGEST_LENGTH: Final = 24
@@ -113,7 +113,7 @@ def list_entries(session: Session, view: RoundView, at: datetime) -> list[Letter
     printed = Counter[str]()
     for row in snapshots.build_round_schedule(session, view.id, view.campaign_id, signed) if signed else ():
         for owner in row.owners:
-            works[owner].append(repr(row))
+            works[owner].append(_describe_work(row, view.frame))
         listing = fit_consents({"listing": row.consent}, view.frame["addressee"])["listing"]
         is_listable = listing != Listing.withheld and not row.has_absent_owner
         if is_listable and all(_lists_works(signatures[owner]) for owner in row.owners):
@@ -128,6 +128,17 @@ def list_entries(session: Session, view: RoundView, at: datetime) -> list[Letter
         )
         for key, signoff in signatures.items()
     ]
+
+
+def _describe_work(row: ScheduleRow, frame: Mapping[str, Any]) -> str:
+    """Return the values that the layout prints. Keep the format: a page may be posted after an upgrade."""
+    url = f", url={row.url!r}" if frame.get("layout", 0) >= 8 else ""
+    return (
+        f"ScheduleRow(owners={row.owners!r}, title={row.title!r}, titles={row.titles!r}, kind={row.kind!r}, "
+        f"year={row.year!r}, identifiers={row.identifiers!r}, consent={row.consent!r}, "
+        f"has_absent_owner={row.has_absent_owner!r}, creators={row.creators!r}, "
+        f"in_published_list={row.in_published_list!r}{url})"
+    )
 
 
 def _lists_works(signoff: SignoffView) -> bool:

@@ -14,6 +14,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.core.layouts import prints_lists_as_signed
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import Round, RoundSnapshot, RoundState, SnapshotEvent
 from portal.signoffs.schedule.returned_lists import find_omissions
@@ -53,7 +54,7 @@ def save_snapshot(
     """
     if session.get(RoundSnapshot, (round_id, event)) is not None:
         return
-    basis = works.capture_schedule_basis(session, campaign_id, get_signed_submissions(answers))
+    basis = _capture_basis(session, round_id, campaign_id, get_signed_submissions(answers))
     content: dict[str, Any] = {
         "approvals": {signoff.member_id: signoff.submission_id for signoff in approvals},
         # A round whose first snapshot is of another event was closed by an earlier release.
@@ -147,5 +148,12 @@ def _get_basis(
     """Return the basis stored when the round closed, or else the current one."""
     if snapshots := list_snapshots(session, round_id):
         return snapshots[0].basis
-    basis = works.capture_schedule_basis(session, campaign_id, submission_ids)
+    basis = _capture_basis(session, round_id, campaign_id, submission_ids)
     return replace(basis, keeps_title_matches=session.get_one(Round, round_id).state is RoundState.open)
+
+
+def _capture_basis(
+    session: Session, round_id: str, campaign_id: str, submission_ids: Mapping[str, str]
+) -> works.ScheduleBasis:
+    basis = works.capture_schedule_basis(session, campaign_id, submission_ids)
+    return replace(basis, is_as_signed=prints_lists_as_signed(session.get_one(Round, round_id).frame))

@@ -144,7 +144,7 @@ def _describe_saved_list(campaign_id: str) -> dict[str, Any] | None:
 
 @bp.app_template_global("has_shared_works")
 def _has_shared_works(campaign_id: str) -> bool:
-    """Return True if another member also lists a work of the user's company, not just the same title."""
+    """Return True if the user's company has an ownership claim that it may see."""
     act = current_actor()
     may_read = act.member_id and act.may(Permission.claim_read)
     return bool(may_read and db.read(works.list_visible_claims, act, **member_scope(act, campaign_id)))

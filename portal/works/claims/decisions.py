@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from hashlib import sha256
+from itertools import chain, product
 from typing import Final
 
 import sqlalchemy as sa
@@ -53,6 +54,8 @@ def split_fingerprint(known: str) -> tuple[str, ...]:
 
 
 _LEGACY_PREFIX: Final = "earlier:"
+_QUESTION: Final = {"asked": True}
+"""The ``answer`` of a staff decision to ask the members. Such a decision is not a ruling."""
 
 
 class ClaimHistory:
@@ -72,8 +75,13 @@ class ClaimHistory:
         self._shares: Counter[tuple[str | None, str]] = Counter()
         self.given_up: dict[str, set[str]] = defaultdict(set)
         """The fingerprints of the rows that each member has disclaimed, by member ID."""
+        self.asked: set[tuple[str, str]] = set()
+        """The member ID and the fingerprint of each row that staff have asked about."""
         self._has_legacy_decisions = False
         for position, decision in enumerate(decisions):
+            if decision.answer == _QUESTION:
+                self.asked.update(product(decision.member_ids, decision.row_keys or ()))
+                continue
             self._has_legacy_decisions |= decision.row_keys is None
             for key in (
                 {_LEGACY_PREFIX + decision.key}
@@ -242,6 +250,25 @@ def write_rulings(
         owners,
         {"member": None, "reason": digest_bytes(reason.encode())},
     )
+
+
+def write_questions(session: Session, act: Actor, campaign_id: str, claims: Collection[WorkClaim]) -> None:
+    """Store and log that staff have asked the claimants about these works."""
+    added = [
+        _add_decision(
+            session,
+            act,
+            campaign_id,
+            claim,
+            set(chain(*claim.found_by.values())),
+            answer=_QUESTION,
+            owner_ids=[],
+        )
+        for claim in claims
+    ]
+    _index_decisions(session, added)
+    asked = {claim.key: sorted(claim.claimant_ids) for claim in claims}
+    _log_decisions(session, act, "asked", campaign_id, asked, {"member": None, "reason": None})
 
 
 def _add_decision(

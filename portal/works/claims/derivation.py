@@ -17,12 +17,13 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.choices import load_choices
 from portal.works.claim_rules import resolve_claim
 from portal.works.claims import decisions
 from portal.works.claims.decisions import ClaimHistory
 from portal.works.claims.restrictions import REMOVED, ScheduleBasis
 from portal.works.dto import WorkClaim
-from portal.works.fields.work import WorkRow
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.matching.keys import ListedWork, SharedWork, build_match_keys, find_shared_works
 from portal.works.models import ListState, Submission, SubmittedWork, WorkKey, WorksList
 from portal.works.repository import STORED_COLUMNS, raw_work_columns, works_from_raw_rows
@@ -137,17 +138,34 @@ def _shared_rows_query(submission_ids: tuple[str, ...]) -> sa.Executable:
 
 
 def derive_member_claims(
-    session: Session, campaign_id: str, member_id: str, submission_id: str | None = None
+    session: Session,
+    campaign_id: str,
+    member_id: str,
+    submission_id: str | None = None,
+    *,
+    only_public: bool = False,
 ) -> DerivedClaims:
     """Derive one member's claims, at a cost that depends only on the works linked to its own.
 
     The claims that involve the member equal those of `derive_current_claims`. The result may include some
     other claims. *submission_id* replaces the member's current submission.
+
+    With *only_public*, the other members' entries are ignored unless they are public.
     """
     if submission_id is None:
         rows = _rows_linked_to_member_query(session, campaign_id, member_id)
     else:
         rows = _rows_linked_to_submission_query(session, campaign_id, member_id, submission_id)
+    if only_public:
+        public_ids = filter_public_members(
+            session, campaign_id, {row.member_id for row in rows} - {member_id}
+        )
+        rows = [
+            row
+            for row in rows
+            if row.member_id == member_id
+            or (row.member_id in public_ids and row.consent == WorkListing.public)
+        ]
     shared = _match_rows(rows)
     fingerprints = _build_fingerprints(shared)
     keys = chain((key_hash(work.key) for work in shared), *fingerprints)
@@ -160,6 +178,14 @@ def derive_member_claims(
         else:
             submission_ids.update(_current_submission_query(session, campaign_id, member_id))
     return DerivedClaims(submission_ids, shared, _build_claims(shared, fingerprints, history), history)
+
+
+def filter_public_members(session: Session, campaign_id: str, member_ids: set[str]) -> set[str]:
+    """Return those that chose to be named and listed publicly. One that has not signed may yet withhold."""
+    choices = load_choices(session, campaign_id, member_ids) if member_ids else {}
+    return {
+        key for key, choice in choices.items() if choice.get("naming") == choice.get("listing") == "public"
+    }
 
 
 def _select_current_of(campaign_id: str, member_id: str) -> sa.Select[str, str]:
@@ -276,6 +302,12 @@ def _build_claim(shared: SharedWork, fingerprints: Sequence[str], history: Claim
         resolution,
         reason if resolution.ruled else None,
         shared.is_doubtful,
+        asked_ids=frozenset(
+            member_id
+            for member_id, keys in found_by.items()
+            if any((member_id, key) in history.asked for key in keys)
+        ),
+        ruling=ruling,
     )
     # A matching title is a guess. Only the member itself or staff can confirm it, never another member.
     confirmed = {key for key, answer in answers.items() if answer and not answer.is_different}

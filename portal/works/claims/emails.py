@@ -1,48 +1,83 @@
-"""The background job that emails members when a new submission overlaps their lists."""
+"""Ask members by email who owns a work that several of them list."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping
 from typing import Any
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.campaigns.member_emails import LinkHolder, list_link_holders, notify_people
-from portal.core.actor import Actor
+from portal.campaigns.signing_rounds import omits_disputed_works
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import msg
+from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission
 from portal.members import service as members
-from portal.works.claim_rules import MemberClaimStatus, claim_status_for_member
-from portal.works.claims.decisions import split_fingerprint
-from portal.works.claims.derivation import derive_member_claims
-from portal.works.dto import SubmissionView, WorkClaim
+from portal.works.claims.decisions import write_questions
+from portal.works.claims.derivation import derive_current_claims, filter_public_members
+from portal.works.claims.service import count_open_claims
+from portal.works.dto import WorkClaim
+from portal.works.fields.work import WorkListing
 from portal.works.models import Submission
-from portal.works.submissions.latest import get_latest_submissions_for
-from portal.works.submissions.overlaps import filter_submitted_keys
+
+
+def find_askable_claims(session: Session, campaign_id: str) -> dict[str, WorkClaim]:
+    """Return, by key, the open claims in which every entry is public. The caller checks access."""
+    derived = derive_current_claims(session, campaign_id)
+    public_ids = filter_public_members(session, campaign_id, set(derived.submission_ids))
+    return {
+        claim.key: claim
+        for work, claim in zip(derived.shared, derived.claims, strict=True)
+        if not claim.is_resolved
+        and all(
+            entry.member_id in public_ids and entry.row.consent is WorkListing.public for entry in work.rows
+        )
+    }
+
+
+def ask_claimants(session: Session, act: Actor, *, campaign_id: str, keys: Collection[str]) -> int:
+    """Show these claims to their members, and email each once. Return the number of companies newly asked.
+
+    Raise `Conflict` unless `find_askable_claims` returns every key.
+    """
+    require_permission(act, Permission.claim_settle)
+    campaigns.lock_campaign(session, campaign_id)
+    askable = find_askable_claims(session, campaign_id)
+    if not keys or not askable.keys() >= set(keys):
+        raise Conflict(msg("Select one or more works marked “The companies can be asked”, and no others."))
+    claims = [claim for key, claim in askable.items() if key in keys]
+    counts = Counter(
+        member_id
+        for claim in claims
+        for member_id in claim.claimant_ids - claim.asked_ids - claim.finding.separate
+        if claim.answers[member_id] is None
+    )
+    write_questions(session, act, campaign_id, claims)
+    _queue_emails(session, act, about=new_id(), campaign_id=campaign_id, counts=counts)
+    return len(counts)
 
 
 def notify_new_claims(act: Actor, payload: Mapping[str, Any]) -> None:
-    """Email the members that must answer a claim because of a submission. The job is idempotent.
+    """Email a submission's member if a round before layout 9 needs its answers. The job is idempotent.
 
     Matching long lists is slow, so it holds no locks.
     """
     submission_id = payload["submission_id"]
     campaign_id, counts = db.read(_find_new_claims, act, submission_id=submission_id)
     if counts:
-        db.run(_queue_emails, act, submission_id=submission_id, campaign_id=campaign_id, counts=counts)
+        db.run(_queue_emails, act, about=submission_id, campaign_id=campaign_id, counts=counts)
 
 
 def _find_new_claims(session: Session, _act: Actor, *, submission_id: str) -> tuple[str, Mapping[str, int]]:
     submission = session.get_one(Submission, submission_id)
     campaign_id, member_id = submission.campaign_id, submission.member_id
-    derived = derive_member_claims(session, campaign_id, member_id)
-    claims = [claim for claim in derived.claims if member_id in claim.rows.keys() - claim.title_only_ids]
-    if not claims or derived.submission_ids[member_id] != submission_id:
-        return campaign_id, {}  # A later submission sends its own emails.
-    latest = get_latest_submissions_for(session, campaign_id, derived.submission_ids)
-    return campaign_id, _count_new_claims(session, submission, claims, latest)
+    count = omits_disputed_works(session, campaign_id) and count_open_claims(session, campaign_id, member_id)
+    return campaign_id, {member_id: count} if count else {}
 
 
 def list_answering_people(
@@ -55,7 +90,7 @@ def list_answering_people(
 
 
 def _queue_emails(
-    session: Session, act: Actor, *, submission_id: str, campaign_id: str, counts: Mapping[str, int]
+    session: Session, act: Actor, *, about: str, campaign_id: str, counts: Mapping[str, int]
 ) -> None:
     for member_id, count in counts.items():
         notify_people(
@@ -63,47 +98,6 @@ def _queue_emails(
             act,
             list_answering_people(session, campaign_id, member_id),
             template="works/claimed",
-            about=submission_id,
+            about=about,
             context={"campaign_id": campaign_id, "count": count},
         )
-
-
-def _count_new_claims(
-    session: Session,
-    submission: Submission,
-    claims: Sequence[WorkClaim],
-    latest: Mapping[str, SubmissionView],
-) -> Mapping[str, int]:
-    """Count, by member, the submitter's *claims* that need an answer because of this submission.
-
-    A member is asked once per work: the second list to include it asks both members, and each later list asks
-    only its own. Works that were in the member's previous submission are not reported again.
-    """
-    previous = sa.select(Submission.id).where(
-        Submission.campaign_id == submission.campaign_id,
-        Submission.member_id == submission.member_id,
-        Submission.number == submission.number - 1,
-    )
-    keys = {
-        claim.key: {
-            key
-            for fingerprint in claim.found_by[submission.member_id]
-            for key in split_fingerprint(fingerprint)
-        }
-        for claim in claims
-    }
-    previous_keys = filter_submitted_keys(session, session.scalar(previous), set(keys).union(*keys.values()))
-    counts: Counter[str] = Counter()
-    for claim in claims:
-        in_order = sorted(
-            claim.rows.keys() - claim.title_only_ids,
-            key=lambda key: (latest[key].submitted_at, latest[key].id),
-        )
-        position = in_order.index(submission.member_id)
-        if position > 0 and claim.key not in previous_keys and not previous_keys.issuperset(keys[claim.key]):
-            counts.update(
-                member_id
-                for member_id in (in_order[:2] if position == 1 else [submission.member_id])
-                if claim_status_for_member(member_id, claim.answers, claim.finding) is MemberClaimStatus.asked
-            )
-    return counts

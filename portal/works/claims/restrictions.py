@@ -44,13 +44,15 @@ class ScheduleBasis:
 
     ``submission_ids`` holds each member's list, by member ID, and ``decision_ids`` the answers and rulings on
     claims. Both refer to immutable rows. ``keeps_title_matches`` is False for rounds that closed before 0.5,
-    in which every open claim left its works out.
+    in which every open claim left its works out. ``is_as_signed`` is False before layout 9, where an open
+    claim on an identifier or URL does so.
     """
 
     submission_ids: Mapping[str, str]
     decision_ids: frozenset[str]
     restrictions: Restrictions
     keeps_title_matches: bool = True
+    is_as_signed: bool = True
 
     def as_json(self) -> dict[str, Any]:
         return {
@@ -58,6 +60,7 @@ class ScheduleBasis:
             "decisions": sorted(self.decision_ids),
             "restrictions": serialize_restrictions(self.restrictions),
             "keeps_title_matches": self.keeps_title_matches,
+            "is_as_signed": self.is_as_signed,
         }
 
     @classmethod
@@ -71,6 +74,7 @@ class ScheduleBasis:
             frozenset(value["decisions"]),
             restrictions,
             value.get("keeps_title_matches", False),
+            value.get("is_as_signed", False),
         )
 
 

@@ -1,9 +1,9 @@
 """Answer and settle claims to works that several members list, and build a letter's schedule.
 
 Claims are derived from the latest submissions and never stored; only answers and rulings are
-(`portal.works.claims.decisions`). A work with an unsettled claim is left out of the schedule, unless only
-its title matches. A letter's claims are frozen when its vote closes, so later answers affect only later
-letters.
+(`portal.works.claims.decisions`). A match between lists removes nothing: only a person's decision changes
+what is printed. `ScheduleBasis` describes the rules of earlier rounds. A letter's claims are frozen when its
+vote closes, so later answers affect only later letters.
 """
 
 from __future__ import annotations
@@ -17,11 +17,18 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.signing_rounds import omits_disputed_works
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.works.claim_rules import NOT_OURS, ClaimAnswer, claim_status_for_member, resolve_claim
+from portal.works.claim_rules import (
+    NOT_OURS,
+    ClaimAnswer,
+    claim_status_for_member,
+    resolve_claim,
+    resolve_listing,
+)
 from portal.works.claims import decisions
 from portal.works.claims.decisions import row_fingerprint, split_fingerprint
 from portal.works.claims.derivation import (
@@ -144,10 +151,30 @@ def list_visible_claims(
 ) -> tuple[OwnClaim, ...]:
     """Return the claims that a member may be shown and may answer.
 
-    A match on the title alone changes nothing in the letter, and would reveal what another member lists.
+    They are derived without the entries that other members withhold, and so reveal nothing about those.
     """
-    claims = list_own_claims(session, act, campaign_id=campaign_id, member_id=member_id)
-    return tuple(claim for claim in claims if not claim.is_title_only)
+    require_permission(act, Permission.claim_read, member_id=member_id)
+    campaigns.get_participant(session, campaign_id, member_id)
+    return _load_visible_claims(session, campaign_id, member_id)
+
+
+@db.cached_query
+def _load_visible_claims(session: Session, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
+    derived = derive_member_claims(session, campaign_id, member_id, only_public=True)
+    claims = _get_member_claims(session, derived, member_id).values()
+    omits_disputed = bool(claims) and omits_disputed_works(session, campaign_id)
+    return tuple(
+        _to_own_claim(claim, member_id)
+        for claim in claims
+        if _is_involved(claim, member_id) or (omits_disputed and member_id in claim.omitted_ids)
+    )
+
+
+def _is_involved(claim: WorkClaim, member_id: str) -> bool:
+    """Return True if the member was asked or has answered, or if staff have decided who owns its entry."""
+    ruling = claim.ruling
+    is_ruled = ruling and ruling.owners and member_id in ruling.among - ruling.separate
+    return bool(member_id in claim.asked_ids or claim.answers[member_id] or is_ruled)
 
 
 def list_own_claims(
@@ -156,15 +183,10 @@ def list_own_claims(
     """Return the member's works that another member also lists, without revealing who.
 
     Works that the member has disclaimed are included even if nobody else lists them any more. So are
-    title matches, which rehearsals and released programs answer. Pages must use `list_visible_claims`.
+    the matches that only staff may see, for released programs. Pages must use `list_visible_claims`.
     """
     require_permission(act, Permission.claim_read, member_id=member_id)
     campaigns.get_participant(session, campaign_id, member_id)
-    return _load_own_claims(session, campaign_id, member_id)
-
-
-@db.cached_query
-def _load_own_claims(session: Session, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
     derived = derive_member_claims(session, campaign_id, member_id)
     return tuple(
         _to_own_claim(claim, member_id) for claim in _get_member_claims(session, derived, member_id).values()
@@ -176,9 +198,7 @@ def count_open_claims(session: Session, campaign_id: str, member_id: str | None 
     """Count the unsettled claims or, given *member_id*, those that need that member's action."""
     if member_id is None:
         return count_campaign_claims(session, campaign_id)
-    claims = derive_member_claims(session, campaign_id, member_id).claims
-    own = (_to_own_claim(claim, member_id) for claim in claims if member_id in claim.rows)
-    return sum(claim.needs_action and not claim.is_title_only for claim in own)
+    return sum(claim.needs_action for claim in _load_visible_claims(session, campaign_id, member_id))
 
 
 def mark_joint(session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Iterable[str]) -> int:
@@ -214,7 +234,11 @@ def _record_answers(
         # Serialize concurrent answers, so that all of them count towards the limit.
         lock_works_list(session, campaign_id, member_id)
     derived = derive_member_claims(session, campaign_id, member_id)
-    own_by_key = _get_member_claims(session, derived, member_id)
+    # Pages show the key that a work has without the withheld entries, which may differ.
+    visible = derive_member_claims(session, campaign_id, member_id, only_public=True)
+    own_by_key = _get_member_claims(session, visible, member_id) | _get_member_claims(
+        session, derived, member_id
+    )
     changes = []
     for key, requested in answers.items():
         claim = own_by_key.get(key)
@@ -268,8 +292,8 @@ def build_works_schedule(
     """Build a letter's schedule from these submissions (by member ID), listing co-owned works once.
 
     Rows follow the order of *submission_ids* and then of each list; a co-owned work appears under its first
-    owner. Works with an unsettled claim (see `list_unsettled_claims`) and works that the member has
-    disclaimed are omitted. A settled work names only the owners that are in *submission_ids*.
+    owner. Entries that were disclaimed or assigned to another member are omitted, as are those of
+    `list_unsettled_claims`. A settled work names only the owners that are in *submission_ids*.
 
     Claims are resolved as of *basis*, or as of now without one. The *later* restrictions only remove data:
     they settle no claim and widen no consent. A row is ``in_published_list`` if *is_marked* accepts each
@@ -312,7 +336,10 @@ def build_works_schedule(
 def list_unsettled_claims(
     session: Session, campaign_id: str, submission_ids: Mapping[str, str], basis: ScheduleBasis | None = None
 ) -> tuple[WorkClaim, ...]:
-    """Return the unsettled claims that keep works of these submissions out of `build_works_schedule`."""
+    """Return the unsettled claims that keep works of these submissions out of `build_works_schedule`.
+
+    There are none unless *basis* is that of a round before layout 9.
+    """
     derived = _derive_letter_claims(session, campaign_id, submission_ids, basis)
     return tuple(claim for claim in derived.claims if claim.omitted_ids & submission_ids.keys())
 
@@ -322,12 +349,12 @@ def find_unowned_works(
 ) -> Mapping[int, bool]:
     """Return, by number, the submitted works that must not be attributed to the member.
 
-    The value is True if the claim is unsettled, and False if the work is another member's or was disclaimed.
-    The caller checks access.
+    These were disclaimed or assigned to another member. Every value is False: True meant an unsettled claim,
+    which no longer counts. The caller checks access.
     """
-    derived = derive_member_claims(session, campaign_id, member_id, submission_id)
+    derived = _resolve_listings(derive_member_claims(session, campaign_id, member_id, submission_id))
     unowned = {
-        row.number: not claim.is_resolved
+        row.number: False
         for group, claim in zip(derived.shared, derived.claims, strict=True)
         for row in group.rows
         if row.member_id == member_id
@@ -344,7 +371,17 @@ def _derive_letter_claims(
 ) -> DerivedClaims:
     """Derive the claims among the signed submissions and the other members' lists, as of *basis* or now."""
     lists = basis.submission_ids if basis else get_current_submission_ids(session, campaign_id)
-    return derive_claims(session, campaign_id, {**lists, **submission_ids}, basis)
+    derived = derive_claims(session, campaign_id, {**lists, **submission_ids}, basis)
+    return _resolve_listings(derived) if basis is None or basis.is_as_signed else derived
+
+
+def _resolve_listings(derived: DerivedClaims) -> DerivedClaims:
+    """Return *derived* with each undecided entry listed as its member submitted it."""
+    claims = tuple(
+        replace(claim, finding=resolve_listing(claim.answers, claim.ruling, is_doubtful=claim.is_doubtful))
+        for claim in derived.claims
+    )
+    return replace(derived, claims=claims)
 
 
 def _to_own_claim(claim: WorkClaim, member_id: str) -> OwnClaim:

@@ -56,17 +56,6 @@ def store_match_keys(session: Session, submission: Submission, works: WorkColumn
     return len(shared)
 
 
-def filter_submitted_keys(
-    session: Session, submission_id: str | None, hashes: Collection[str]
-) -> frozenset[str]:
-    """Return those *hashes* (as for `find_numbers_by_key`) that a work in the submission has."""
-    packed = session.get(SubmittedKeys, submission_id) if submission_id else None
-    if packed is None:
-        return frozenset()
-    keys = frozenset(unpack_match_keys(packed.keys))
-    return frozenset(digest for digest in hashes if unpack_match_keys(bytes.fromhex(digest)[:8])[0] in keys)
-
-
 def find_numbers_by_key(session: Session, submission_id: str, hashes: Collection[str]) -> list[int]:
     """Return the sorted numbers of the submission's works that have one of these keys, shared or not.
 

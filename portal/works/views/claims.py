@@ -10,6 +10,7 @@ from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.campaigns.signing_rounds import omits_disputed_works
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
@@ -30,7 +31,7 @@ CLAIMS_PAGE_SIZE: Final = 50
 """Claims per page."""
 
 STATE_LABELS: Final[dict[ClaimState, tuple[LazyMessage, str]]] = {
-    ClaimState.waits: (msg("Open"), "wait"),
+    ClaimState.waits: (msg("No decision"), "plain"),
     ClaimState.excess: (msg("Shares exceed 100%"), "bad"),
     ClaimState.joint: (msg("Jointly owned"), "good"),
     ClaimState.single: (msg("Sole owner"), "good"),
@@ -62,7 +63,14 @@ def claims(campaign_id: str) -> ResponseReturnValue:
         return _render_staff_claims(act, campaign_id, SettleForm())
     member_claims = db.read(service.list_visible_claims, act, **member_scope(act, campaign_id))
     context = _paginate(sorted(member_claims, key=lambda item: not item.needs_action))
-    return render_page("own_claims", act, campaign_id, **context, **_LABEL_CONTEXT)
+    return render_page(
+        "own_claims",
+        act,
+        campaign_id,
+        omits_disputed=db.fetch(omits_disputed_works, campaign_id),
+        **context,
+        **_LABEL_CONTEXT,
+    )
 
 
 def _paginate(items: Sequence[ItemT]) -> dict[str, Any]:
@@ -179,6 +187,8 @@ def _render_staff_claims(
         campaign_id,
         **context,
         names=names,
+        askable=db.fetch(service.find_askable_claims, campaign_id),
+        omits_disputed=db.fetch(omits_disputed_works, campaign_id),
         form=form,
         problems=to_form_errors(error) if error else (),
         **_LABEL_CONTEXT,
@@ -187,8 +197,10 @@ def _render_staff_claims(
 
 @route(bp, "/campaigns/<campaign_id>/works/claims/settle", Permission.claim_settle, methods=("POST",))
 def settle(campaign_id: str) -> ResponseReturnValue:
-    """Record a ruling, with a reason, on who owns the selected works."""
+    """Record a ruling, with a reason, on who owns the selected works, or ask their companies."""
     form, act, keys = SettleForm(), current_actor(), request.form.getlist("key")
+    if request.form.get("do") == "ask":
+        return _ask_companies(act, campaign_id, form, keys)
     if not form.validate_on_submit():
         return _render_staff_claims(act, campaign_id, form, status=422)
     owners: dict[str, list[str]] = defaultdict(list)
@@ -207,6 +219,21 @@ def settle(campaign_id: str) -> ResponseReturnValue:
         return _render_staff_claims(act, campaign_id, form, error, error.status)
     message = msg_plural("Ownership resolved for %(n)s work.", "Ownership resolved for %(n)s works.", count)
     return flash_and_redirect(message, ".claims", campaign_id=campaign_id)
+
+
+def _ask_companies(
+    act: Actor, campaign_id: str, form: SettleForm, keys: Sequence[str]
+) -> ResponseReturnValue:
+    try:
+        count = db.run(service.ask_claimants, act, campaign_id=campaign_id, keys=keys)
+    except Conflict as error:
+        return _render_staff_claims(act, campaign_id, form, error, error.status)
+    message = msg_plural("%(n)s company has been asked.", "%(n)s companies have been asked.", count)
+    return flash_and_redirect(
+        message if count else msg("These companies have already been asked."),
+        ".claims",
+        campaign_id=campaign_id,
+    )
 
 
 def _parse_keyed_values(name: str) -> list[tuple[str, str]]:

@@ -20,6 +20,7 @@ from portal.letters.issuance import service as issuance
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.works import service as works
+from portal.works.claim_rules import NOT_OURS
 from portal.works.lists import invalid_rows
 from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
@@ -133,8 +134,9 @@ def show_conflicting_claim(director: Director) -> None:
     db.run(invalid_rows.delete_invalid_rows, act, **scope, number=None, shown=version)
     db.run(works.replace_rows, act, **scope, rows=rows[:1])
     db.run(works.submit_list, act, **scope, consent="public")
-    # A match on the title alone is shown only to a member that has confirmed it.
-    db.run(works.mark_joint, act, **scope, keys=[db.read(works.list_own_claims, act, **scope)[0].key])
+    # A member always sees a work that it has disclaimed, whatever the other member chose.
+    keys = [db.read(works.list_own_claims, act, **scope)[0].key]
+    db.run(works.answer_claims, act, **scope, keys=keys, answer=NOT_OURS)
     claims = f"/campaigns/{campaign}/works/claims"
 
     def as_member(walker: Walker) -> None:

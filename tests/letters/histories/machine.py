@@ -194,7 +194,6 @@ class LetterMachine(CheckedCampaign):
             self.vote = oracle.Vote(
                 round_.id, {who for who, user in self.signatories.items() if user.member_id in ids}
             )
-            self.note_contested_titles()
             self.cited = self.cited if self.is_supplement else self.matches
             if self.cited is not None:
                 self.vote.marks = {key for key, by_id in self.cited.items() if by_id or key in self.confirmed}
@@ -307,16 +306,7 @@ class LetterMachine(CheckedCampaign):
         self.lists[who] = titles
         if self.stage in UNSEALED and who in self.vote.approvals:
             self.vote.approvals[who].titles &= titles
-        if self.stage == "open":
-            self.note_contested_titles()
         return True
-
-    def note_contested_titles(self) -> None:
-        signed = {who: approval.titles for who, approval in self.vote.approvals.items()}
-        claims = [titles | signed.get(who, set()) for who, titles in self.lists.items()]
-        self.vote.contested |= {
-            title for titles in claims for title in titles if sum(title in other for other in claims) > 1
-        }
 
     # --- Published lists ---
 

@@ -30,7 +30,6 @@ class Approval:
 class Vote:
     """A round and its valid approvals, by company number.
 
-    ``contested`` holds the titles that two companies listed before the round closed. They may be omitted.
     ``withdrawn`` holds the companies that withdrew after the letter was numbered, which it still prints.
     ``marks`` holds the companies and titles whose matches count, or None if the letter cites no list.
     """
@@ -38,7 +37,6 @@ class Vote:
     id: str
     roll: set[int]
     approvals: dict[int, Approval] = field(default_factory=dict)
-    contested: set[str] = field(default_factory=set)
     withdrawn: set[int] = field(default_factory=set)
     marks: set[tuple[int, str]] | None = None
 
@@ -102,7 +100,7 @@ def check_schedule(vote: Vote, edition: str, schedule: str) -> None:
     printed = {cell for row in csv.reader(io.StringIO(schedule)) for cell in row} & known
     expected = vote.get_listed(edition)
     assert printed <= expected, f"the {edition} schedule lists {printed - expected} without consent"
-    missing = expected - vote.contested - printed
+    missing = expected - printed
     assert not missing, f"the {edition} schedule omits {missing}, which was signed for"
 
 
@@ -112,7 +110,7 @@ def check_marks(vote: Vote, edition: str, record, schedule: str, pdf_text: str) 
     marked = {row["title"] for row in rows if row.get("in_published_list")}
     counted = {title for who, title in vote.marks or () if who in vote.get_named(edition)}
     assert marked <= counted, f"the {edition} schedule marks {marked - counted}, which does not count"
-    missing = {row["title"] for row in rows} & counted - vote.contested - marked
+    missing = {row["title"] for row in rows} & counted - marked
     assert not missing, f"the {edition} schedule does not mark {missing}"
     finding = {0: "No work", 1: "One work"}.get(len(marked), f"{len(marked)} works")
     has_annex = fold(f"Published List {finding} in the schedule") in fold(pdf_text)

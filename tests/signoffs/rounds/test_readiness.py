@@ -34,7 +34,6 @@ READY_FACTS = RoundReadinessFacts(
     officers_needed=2,
     officers=3,
     officers_free=2,
-    unsettled=0,
     seal=SealFacts(LATER),
 )
 
@@ -66,7 +65,6 @@ def test_ready_letter_passes_all_round_readiness_checks():
         ({"carried_round": True}, "carried-round", Severity.stop, "already been approved"),
         ({"roll": ()}, "roll", Severity.stop, "nobody to ask to sign"),
         ({"deadline": AT + timedelta(minutes=59)}, "deadline", Severity.stop, "at least one hour"),
-        ({"unsettled": 3}, "claims", Severity.mind, "3 works have unresolved"),
         ({"reachable": False}, "rule", Severity.stop, "cannot be met"),
         ({"seal": SealFacts(AT + timedelta(days=27))}, "seal", Severity.stop, "expires on 18 Dec 2026"),
         ({"seal": SealFacts(LATER, msg("The file is not there."))}, "seal", Severity.stop, "not there"),

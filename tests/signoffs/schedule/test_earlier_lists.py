@@ -439,11 +439,14 @@ def test_company_with_a_shared_work_is_told_and_its_short_list_has_no_search(sit
     other = scope(site) | {"member_id": site.scenario.member_ids[1]}
     db.run(campaigns.ensure_joined, site.scenario.staff, **other)
     db.run(works.replace_rows, site.member(1), **other, rows=ROWS)
-    db.run(works.submit_list, site.member(1), **other, consent="public")
+    site.scenario.submissions[other["member_id"]] = db.run(
+        works.submit_list, site.member(1), **other, consent="public"
+    )
+    site.scenario.sign(1)
     page = sign(open_link(site), works_titles="Moon")
-    assert "may be left out" not in page.text
+    assert "another member also claims" not in page.text
     db.run(works.settle_claims, site.scenario.staff, campaign_id=other["campaign_id"], reason="Co-owned.")
-    assert "may be left out" in page.open(page.path).text
+    assert "another member also claims" in page.open(page.path).text
     own_list = page.open(f"/campaigns/{site.scenario.campaign_id}/works").text
     assert "Moon" in own_list
     assert "Search by title" not in own_list

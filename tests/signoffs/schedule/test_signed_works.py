@@ -13,6 +13,7 @@ from portal.letters.issuance.snapshot import build_round_record
 from portal.signoffs import jobs
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.freezing import preview_issuance
+from portal.signoffs.schedule.entries import _describe_work
 from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
 from portal.works.lists.service import reopen_list
@@ -216,7 +217,8 @@ def test_works_list_submitted_after_closing_does_not_change_schedule(scenario, s
     assert list(schedule()) == [OLD.title, NEW.title]
 
 
-def test_claim_answered_after_closing_does_not_add_work_to_schedule(scenario, schedule):
+def test_claim_answered_after_closing_does_not_add_work_in_layout_8(scenario, schedule, monkeypatch):
+    monkeypatch.setattr("portal.core.layouts.CURRENT", 8)
     for member in (0, 1):
         submit(scenario, member, OLD)
     run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0))
@@ -307,3 +309,25 @@ def test_returned_list_is_included_only_by_the_officers_choice(site, scenario, s
     assert client.post(f"{path}/countersign", data=form).status_code == 303
     assert (OLD.title in schedule()) == includes
     assert ("An officer chose to include it." in client.get(path).text) == includes
+
+
+@pytest.mark.integration
+def test_signer_whose_list_is_still_a_draft_is_asked_to_sign_again(site, scenario):
+    scenario.open()
+    scenario.sign(0)
+    edit(scenario, 0, OLD)
+    page = site.get(site.member(0), f"/rounds/{scenario.round.id}/sign")
+    assert "Sign again to include it." in page
+    assert "will cover the" not in page
+
+
+@pytest.mark.parametrize(("layout", "ending"), [(7, ")"), (8, ", url='https://films.example/1')")])
+def test_countersigning_page_hashes_a_work_as_the_release_of_its_layout_did(layout, ending):
+    row = works.ScheduleRow(
+        ("m1",), "Salt", {}, "film", 2020, (), WorkListing.public, url="https://films.example/1"
+    )
+    assert _describe_work(row, {"layout": layout}) == (
+        "ScheduleRow(owners=('m1',), title='Salt', titles={}, kind='film', year=2020, identifiers=(), "
+        "consent=<WorkListing.public: 'public'>, has_absent_owner=False, creators=(), "
+        f"in_published_list=False{ending}"
+    )

@@ -1,7 +1,6 @@
 """End-to-end tests of the drafting and voting pages."""
 
 import re
-from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -10,36 +9,11 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
-from portal.works import service as works
 from tests.signoffs.scenario import BOTH_LEVELS, DUE, EXAMPLE, LATER, STRICT
 from tests.support.scenarios.voting_site import SIGN, open_vote, open_vote_by_form, site
 from tests.support.sessions import ensure_authenticator, restore_step_up
 
 __all__ = ["site"]  # fixtures
-
-
-def test_open_vote_page_warns_of_unresolved_ownership_claims(site, monkeypatch):
-    calls = []
-    monkeypatch.setattr(
-        works,
-        "list_unsettled_claims",
-        lambda _s, _c, submission_ids: calls.append(submission_ids) or (None, None),
-    )
-    fields = {
-        "abstentions": "against",
-        "reservations": "count",
-        "visibility": "nothing",
-    }
-    deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
-    path = f"/drafts/{site.scenario.letter_id}/rounds/new"
-    page = site.post(
-        site.scenario.staff, path, 200, **fields, deadline=deadline, officers_needed="1", check="1"
-    ).get_data(as_text=True)
-    assert "2 works have unresolved ownership claims and will not be listed in the letter." in page
-    assert re.search(r'href="/campaigns/\w+/works/claims"', page)
-    assert calls[0] == {
-        member_id: submission.id for member_id, submission in site.scenario.submissions.items()
-    }
 
 
 @pytest.mark.integration

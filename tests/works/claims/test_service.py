@@ -14,6 +14,7 @@ from portal import db
 from portal.core.errors import Conflict, NotFound, StaleDataError, ValidationError
 from portal.works import service as works
 from portal.works.claim_rules import DIFFERENT_WORKS, NOT_OURS, ClaimAnswer, ClaimState, MemberClaimStatus
+from portal.works.claims import derivation
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkKind, WorkListing, WorkRight, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
@@ -29,6 +30,27 @@ pytestmark = pytest.mark.both_databases
 @pytest.fixture
 def scenario(database) -> WorksScenario:
     return make_works_scenario()
+
+
+@pytest.fixture
+def all_public(monkeypatch):
+    """Treat every member as having signed publicly. `test_shared_works.py` has real signatures."""
+    choice = {"naming": "public", "listing": "public"}
+    monkeypatch.setattr(
+        derivation, "load_choices", lambda _session, _campaign, ids: dict.fromkeys(ids, choice)
+    )
+
+
+def ask_claimants(scenario):
+    keys = db.fetch(works.find_askable_claims, scenario.campaign_id)
+    return db.run(works.ask_claimants, scenario.staff, campaign_id=scenario.campaign_id, keys=keys)
+
+
+def capture_earlier_basis(scenario, submission_ids):
+    """Return the basis of a round before layout 9."""
+    return replace(
+        db.fetch(works.capture_schedule_basis, scenario.campaign_id, submission_ids), is_as_signed=False
+    )
 
 
 # --- shared works ---------------------------------------------------------------------------------
@@ -84,7 +106,7 @@ def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
         open_claims(scenario, scenario.one),
         open_claims(scenario, scenario.other),
     ) == (1, 0, 0)
-    assert len(schedule(scenario, scenario.one, scenario.other)) == 3
+    assert len(schedule(scenario, scenario.one, scenario.other)) == 4
     db.run(
         works.mark_joint,
         scenario.other,
@@ -123,38 +145,35 @@ def test_title_matches_keep_their_own_consent_except_in_a_basis_from_an_earlier_
         ((scenario.one.member_id,), WorkListing.public),
         ((scenario.other.member_id,), WorkListing.withheld),
     ]
-    del stored["keeps_title_matches"]
+    del stored["keeps_title_matches"], stored["is_as_signed"]
     assert build() == ()
 
 
-def test_title_match_stays_in_while_others_share_a_url(scenario):
+def test_earlier_round_keeps_a_title_match_while_others_share_a_url(scenario):
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
-    for act in (scenario.one, scenario.other):
-        scenario.submit_works(act, WorkRow("Home", url="https://songs.example/home"))
-    scenario.submit_works(scenario.asked, WorkRow("Home"))
+    ids = {
+        act.member_id: scenario.submit_works(act, *with_urls(MIST)).id
+        for act in (scenario.one, scenario.other)
+    }
+    ids[scenario.asked.member_id] = scenario.submit_works(scenario.asked, MIST).id
     answer_claims(scenario, scenario.one, ClaimAnswer(ours=True))
-    assert [open_claims(scenario, act) for act in (scenario.other, scenario.asked)] == [1, 0]
-    rows = schedule(scenario, scenario.one, scenario.other, scenario.asked)
+    rows = db.fetch(
+        works.build_works_schedule, scenario.campaign_id, ids, capture_earlier_basis(scenario, ids)
+    )
     assert [row.owners for row in rows] == [(scenario.asked.member_id,)]
 
 
-def test_further_list_with_the_same_work_asks_only_its_own_member(scenario):
+def test_joint_answers_stand_when_a_further_list_has_the_work(scenario):
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
-    for act in (scenario.one, scenario.other, scenario.asked):
-        db.run(lambda s, a: insert(s, "person", id=a.person_id), act)
-        db.run(
-            lambda s, a: insert(
-                s, "seat", person_id=a.person_id, member_id=a.member_id, roles=["manager"], title={}
-            ),
-            act,
-        )
-        works.notify_new_claims(
-            scenario.staff, {"submission_id": scenario.submit_works(act, *with_urls(MIST)).id}
-        )
-    recipients = Counter(to for to, _, _ in db.read(list_messages, scenario.staff))
-    assert list(recipients.values()) == [1, 1, 1]
+    acts = (scenario.one, scenario.other, scenario.asked)
+    for act in acts:
+        scenario.submit_works(act, *with_urls(MIST))
+    for act in acts[:2]:
+        answer_claims(scenario, act, ClaimAnswer(ours=True))
+    assert [len(row.owners) for row in schedule(scenario, *acts)] == [2, 1]
 
 
+@pytest.mark.usefixtures("all_public")
 def test_different_works_need_every_claimant_and_lapse_when_a_row_changes(app):
     scenario = make_works_scenario()
     acts, barcode = (scenario.one, scenario.other), (parse_identifier("gtin", "099999000016"),)
@@ -162,14 +181,16 @@ def test_different_works_need_every_claimant_and_lapse_when_a_row_changes(app):
         submission = scenario.submit_works(act, WorkRow(title, identifiers=barcode))
     one, other = (client_with_new_seat(app, act) for act in acts)
     path = f"/campaigns/{scenario.campaign_id}/works/claims"
+    ask_claimants(scenario)
     page = one.get(path).text
     assert "These may be different works" in page
     assert "Red Dust" not in page
     key = re.search(r'name="key" value="(\w+)"', page)[1]
     submit(one, f"{path}/mark", on=path, key=key, do="different")
     submit(other, f"{path}/mark", on=path, key=key, do="joint")
-    assert schedule(scenario, *acts) == ()
+    assert (open_claims(scenario), len(schedule(scenario, *acts))) == (1, 2)
     submit(other, f"{path}/{key}/answer", on=f"{path}/{key}", whose="different")
+    assert open_claims(scenario) == 0
     assert [row.owners for row in schedule(scenario, *acts)] == [(act.member_id,) for act in acts]
     db.run(
         works.return_submission,
@@ -179,7 +200,7 @@ def test_different_works_need_every_claimant_and_lapse_when_a_row_changes(app):
         reason="Check it.",
     )
     scenario.submit_works(scenario.other, WorkRow("Low Tide", identifiers=barcode))
-    assert schedule(scenario, *acts) == ()
+    assert (open_claims(scenario), len(schedule(scenario, *acts))) == (1, 2)
 
     staff = client_with_new_seat(app, scenario.staff)
     page = staff.get(path).text
@@ -197,7 +218,7 @@ def test_doubtful_claim_waits_for_staff_although_all_answer_jointly_owned(scenar
     for act in acts:
         (claim,) = db.read(works.list_own_claims, act, **scenario.scope(act))
         db.run(works.mark_joint, act, **scenario.scope(act), keys=[claim.key])
-    assert schedule(scenario, *acts) == ()
+    assert (open_claims(scenario), len(schedule(scenario, *acts))) == (1, 2)
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Retitled.")
     assert [len(row.owners) for row in schedule(scenario, *acts)] == [2]
 
@@ -228,24 +249,7 @@ def test_schedule_omits_filler_numbers(scenario):
 def test_schedule_names_only_signatories_as_owners(scenario):
     scenario.submit_works(scenario.one, *with_urls(MIST))
     scenario.submit_works(scenario.other, *with_urls(ALSO_MIST))
-    assert schedule(scenario, scenario.one) == ()  # A non-signatory also claims the work.
-    assert (
-        len(
-            db.read(
-                lambda s, _a: works.list_unsettled_claims(
-                    s,
-                    scenario.campaign_id,
-                    {
-                        scenario.one.member_id: works.get_latest_submission(
-                            s, scenario.campaign_id, scenario.one.member_id
-                        ).id
-                    },
-                ),
-                scenario.staff,
-            )
-        )
-        == 1
-    )
+    assert [row.has_absent_owner for row in schedule(scenario, scenario.one)] == [False]
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
     assert [row.owners for row in schedule(scenario, scenario.one)] == [(scenario.one.member_id,)]
 
@@ -272,7 +276,10 @@ def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
     scenario.submit_works(third, MIST)
     assert open_claims(scenario) == 1
-    assert [row.owners for row in schedule(scenario, scenario.one, third)] == [(third.member_id,)]
+    assert [row.owners for row in schedule(scenario, scenario.one, scenario.other, third)] == [
+        (scenario.one.member_id, scenario.other.member_id),
+        (third.member_id,),
+    ]
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="All three.")
     assert schedule(scenario, scenario.one, scenario.other, third)[0].owners == (
         scenario.one.member_id,
@@ -338,6 +345,7 @@ def share_answer(share, *rights):
     return ClaimAnswer(True, Fraction(share), rights)
 
 
+@pytest.mark.usefixtures("all_public")
 def test_claim_stays_open_while_shares_exceed_100_percent(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
@@ -347,7 +355,7 @@ def test_claim_stays_open_while_shares_exceed_100_percent(scenario):
     for act in (scenario.one, scenario.other):
         (claim,) = claims_by_title(scenario, act).values()
         assert (claim.stands, open_claims(scenario, act)) == (MemberClaimStatus.excess, 1)
-    assert schedule(scenario, scenario.one, scenario.other) == ()
+    assert len(schedule(scenario, scenario.one, scenario.other)) == 2
     assert answer_claims(scenario, scenario.other, share_answer("1/3"), days=1) == 1
     assert answer_claims(scenario, scenario.other, share_answer("1/3"), days=2) == 0
     assert claims_by_title(scenario, scenario.one)[MIST.title].stands is MemberClaimStatus.joint
@@ -416,8 +424,10 @@ def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
 
     def count_unsettled(*signers):
         ids = {act.member_id: submission_ids[act.member_id] for act in signers}
-        return db.read(
-            lambda s, _a: len(works.list_unsettled_claims(s, scenario.campaign_id, ids)), scenario.staff
+        return len(
+            db.fetch(
+                works.list_unsettled_claims, scenario.campaign_id, ids, capture_earlier_basis(scenario, ids)
+            )
         )
 
     answer_claims(scenario, scenario.asked, ClaimAnswer(ours=True), days=-1)
@@ -634,7 +644,8 @@ def list_messages(session, _act):
     return [(to, json.loads(context)["count"], context) for to, context in rows]
 
 
-def test_new_claims_are_emailed_once_without_naming_other_member(scenario):
+@pytest.mark.usefixtures("all_public")
+def test_asked_members_are_emailed_once_without_naming_other_member(scenario):
     def add_seats(session, _act):
         for act, role in ((scenario.one, "manager"), (scenario.other, "manager"), (scenario.asked, "viewer")):
             member_id = scenario.other.member_id if act is scenario.asked else act.member_id
@@ -646,36 +657,14 @@ def test_new_claims_are_emailed_once_without_naming_other_member(scenario):
     emails = db.run(add_seats, scenario.staff)
     first_email, second_email = emails[scenario.one.person_id], emails[scenario.other.person_id]
 
-    def run_jobs():
-        """Run every queued job twice, as happens when a worker is killed and the job is retried."""
-        jobs = sa.text("SELECT payload FROM job WHERE kind = :kind ORDER BY id")
-        payloads = db.read(
-            lambda s, _a: list(s.scalars(jobs, {"kind": works.NOTIFY_CLAIMS_JOB})), scenario.staff
-        )
-        for payload in [*payloads, *payloads]:
-            works.notify_new_claims(scenario.staff, json.loads(payload))
-        return [(to, count) for to, count, _ in db.read(list_messages, scenario.staff)]
-
     scenario.submit_works(scenario.one, *with_urls(MIST, ROCKET, *SEASONS))
-    assert run_jobs() == []
-    second = scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET), WorkRow("Salt"))
-    assert sorted(run_jobs()) == sorted([(first_email, 2), (second_email, 2)])
-    for _to, _count, context in db.read(list_messages, scenario.staff):
+    scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET), WorkRow("Salt"))
+    assert (ask_claimants(scenario), ask_claimants(scenario)) == (2, 0)
+    messages = db.read(list_messages, scenario.staff)
+    assert sorted(message[:2] for message in messages) == sorted([(first_email, 2), (second_email, 2)])
+    for _to, _count, context in messages:
         for hidden in ("Salt", MIST.title, scenario.one.member_id, scenario.other.member_id):
             assert hidden not in context
-    scope = scenario.scope(scenario.other)
-    db.run(works.return_submission, scenario.staff, **scope, submission_id=second.id, reason="Look again.")
-    db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), scenario.staff)
-    scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET))
-    assert run_jobs() == []  # no new claims
-    for seasons in (SEASONS[:1], SEASONS):  # each season is new, although they share a title
-        latest = scenario.list(scenario.other).submission
-        db.run(
-            works.return_submission, scenario.staff, **scope, submission_id=latest.id, reason="Look again."
-        )
-        db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), scenario.staff)
-        scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET, *seasons))
-        assert sorted(run_jobs()) == sorted([(first_email, 1), (second_email, 1)])
 
 
 # --- the pages ------------------------------------------------------------------------------------
@@ -692,10 +681,12 @@ CANARY = replace(
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("all_public")
 def test_claim_pages_reveal_nothing_about_the_other_member(app):
     scenario = make_works_scenario()
     scenario.submit_works(scenario.one, *with_urls(replace(MIST, title_en=""), ROCKET))
     scenario.submit_works(scenario.other, *with_urls(CANARY))
+    ask_claimants(scenario)
     member_client, other, staff = (
         client_with_new_seat(app, act) for act in (scenario.one, scenario.other, scenario.staff)
     )
@@ -744,11 +735,13 @@ def test_claim_pages_reveal_nothing_about_the_other_member(app):
     assert client_with_new_seat(app, scenario.asked).get(detail).status_code == 404
 
 
+@pytest.mark.usefixtures("all_public")
 def test_claims_can_be_answered_in_bulk(app):
     scenario = make_works_scenario()
     scenario.submit_works(scenario.one, *with_urls(MIST, ROCKET))
     scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET))
     claims = f"/campaigns/{scenario.campaign_id}/works/claims"
+    ask_claimants(scenario)
     for act, action, remaining in ((scenario.one, "joint", 1), (scenario.other, "none", 0)):
         client = client_with_new_seat(app, act)
         text = client.get(f"{claims}?all=1&page=7").text
@@ -760,12 +753,13 @@ def test_claims_can_be_answered_in_bulk(app):
     ] * 2
 
 
-def test_members_learn_of_a_title_match_only_when_staff_assign_ownership(app):
+@pytest.mark.usefixtures("all_public")
+def test_members_that_were_not_asked_learn_of_a_match_only_when_staff_assign_ownership(app):
     scenario = make_works_scenario()
     client = client_with_new_seat(app, scenario.one)
-    own = scenario.submit_works(scenario.one, MIST)
-    withheld = scenario.submit_works(scenario.other, MIST, consent="withheld")
-    works.notify_new_claims(scenario.staff, {"submission_id": withheld.id})
+    own = scenario.submit_works(scenario.one, *with_urls(MIST))
+    other = scenario.submit_works(scenario.other, *with_urls(MIST))
+    works.notify_new_claims(scenario.staff, {"submission_id": other.id})
     assert db.read(list_messages, scenario.staff) == []
     assert (open_claims(scenario), open_claims(scenario, scenario.one)) == (1, 0)
     assert not db.fetch(works.find_unowned_works, scenario.campaign_id, own.member_id, own.id)
@@ -775,7 +769,7 @@ def test_members_learn_of_a_title_match_only_when_staff_assign_ownership(app):
     assert client.get(f"{home}/claims/{key}").status_code == 404
     for action in ("mark", f"{key}/answer"):
         assert submit(client, f"{home}/claims/{action}", on=home, key=key, whose="joint").status_code == 404
-    assert "Not asked: only the title" in client_with_new_seat(app, scenario.staff).get(f"{home}/claims").text
+    assert "Not asked" in client_with_new_seat(app, scenario.staff).get(f"{home}/claims").text
     ruling = {"campaign_id": scenario.campaign_id, "keys": [key], "reason": "The credits."}
     for days, different in enumerate((True, False)):
         assert key not in client.get(f"{home}/claims").text
@@ -785,7 +779,7 @@ def test_members_learn_of_a_title_match_only_when_staff_assign_ownership(app):
 
 
 @pytest.mark.shared("catalogue")
-def test_real_lists_yield_40_claims_and_2030_scheduled_works(scenario, shared_data):
+def test_real_lists_are_scheduled_whole_unless_staff_merge_their_40_shared_works(scenario, shared_data):
     from portal.core.actor import system_actor
     from portal.core.ids import new_id
 
@@ -815,7 +809,7 @@ def test_real_lists_yield_40_claims_and_2030_scheduled_works(scenario, shared_da
     def build_schedule(session, _act):
         return works.build_works_schedule(session, scenario.campaign_id, submitted)
 
-    assert len(db.read(build_schedule, system)) == 1990
+    assert len(db.read(build_schedule, system)) == 2070
     assert db.run(works.settle_claims, system, campaign_id=scenario.campaign_id, reason="Rehearsal") == 40
     rows = db.read(build_schedule, system)
     assert len(rows) == 2030
