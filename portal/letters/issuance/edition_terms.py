@@ -28,8 +28,8 @@ class EditionTerms:
     """What to search each part of an edition for.
 
     ``names`` has the companies that it does not name, ``text`` adds the secret titles, and ``exhibits`` every
-    title that it does not list. Companies that did not sign count, or an omission would show who signed.
-    ``withholding_ids`` are the companies that have any secret.
+    title that it neither lists nor prints in its text. Companies that did not sign count, or an omission
+    would show who signed. ``withholding_ids`` are the companies that have any secret.
     """
 
     names: TermIndex
@@ -65,7 +65,7 @@ def load_edition_terms(
     return EditionTerms(
         names=TermIndex(names, (term for term in shown if not term.is_title)),
         text=TermIndex(names | secret, shown),
-        exhibits=TermIndex(set(in_exhibits) - shown, shown),
+        exhibits=TermIndex(set(in_exhibits) - shown, shown, [full["subject"], full["sections"]]),
         withholding_ids=frozenset(key for term in secret for key in term.owner_ids),
     )
 

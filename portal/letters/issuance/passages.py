@@ -21,8 +21,8 @@ from portal.letters.record.schedule import get_url_words, is_url
 from portal.letters.record.schema import EditionKind, ScheduledWork
 from portal.letters.record.supporters import list_all_named
 from portal.lib.mentions import Mention, Term
-from portal.signoffs.disclosure.matcher import TermKind
-from portal.signoffs.disclosure.passages import EXHIBIT_FIELDS, list_letter_texts
+from portal.signoffs.disclosure.matcher import Matcher, TermKind
+from portal.signoffs.disclosure.passages import EXHIBIT_FIELDS, iter_letter_mentions, list_letter_texts
 from portal.signoffs.disclosure.promises import uses_frozen_search, was_shown
 from portal.signoffs.dto import SignoffView
 
@@ -87,7 +87,7 @@ class PassageReview:
             for mention in terms.text.find(list_letter_texts(self.full)):
                 term, passage = mention.term, mention.passage
                 owner_ids = self._list_concerned(mention)
-                is_agreed = all(was_shown(self.signoffs.get(key), passage) for key in owner_ids)
+                is_agreed = all(self._was_shown(key, mention) for key in owner_ids)
                 if is_agreed or mention.digest in seen:
                     continue
                 seen.add(mention.digest)
@@ -105,6 +105,17 @@ class PassageReview:
                 names = ", ".join(f"“{other.term.text}”" for other in others)
                 message = msg("%(note)s It may also refer to %(names)s.", note=message, names=names)
             yield Finding(PASSAGE, message, blocking=True, target=_merge(first, others).digest)
+
+    def _was_shown(self, member_id: str, mention: Mention) -> bool:
+        """Up to layout 7, a signer is shown the frozen search's passages, which are cut differently."""
+        passages, term = [mention.passage], mention.term
+        if uses_frozen_search(self.full):
+            matcher = Matcher(titles=[term.text]) if term.is_title else Matcher([term.text])
+            if any(matcher.find(mention.passage)):
+                passages = [
+                    found.passage for _place, found in iter_letter_mentions(matcher, self.full)
+                ] or passages
+        return all(was_shown(self.signoffs.get(member_id), passage) for passage in passages)
 
     def _list_concerned(self, mention: Mention) -> list[str]:
         """Return the term's owners. A supplement repeats an issued letter, so only its own signers count."""
@@ -134,36 +145,38 @@ class PassageReview:
         )
 
     def _omit_exhibit_fields(self) -> Iterator[Finding]:
-        find_all = self.terms[EditionKind.public].exhibits.find  # One answer covers both editions.
-        for edition, terms in self.terms.items():
-            omitted = editions.find_omitted_fields(self.full, edition, self.works)
-            matches = [
-                (
-                    exhibit["number"],
-                    field,
-                    _merge(
-                        mention,
-                        filter(self._list_concerned, find_all(exhibit.get(field), is_title=field == "work")),
-                    ),
-                )
-                for exhibit in editions.get_edition_exhibits(self.full, edition)
-                for field in EXHIBIT_FIELDS
-                if (exhibit["number"], field) not in omitted
-                for mention in terms.exhibits.find(exhibit.get(field), is_title=field == "work")
-                if self._list_concerned(mention)
-            ]
-            for number, field, mention in matches:
-                message = msg(
-                    "Exhibit %(n)s may refer to %(company)s or its work, so %(editions)s will omit its "
-                    "image, its URL and this text: “%(passage)s”",
-                    n=number,
-                    company=self._name_owners(mention),
-                    editions=_EDITION_LABELS[edition] if edition == "public" else msg("both editions"),
-                    passage=mention.passage,
-                )
-                yield (finding := self._ask(mention, number, message))
-                if not self._is_kept(finding):
+        """Ask once about each exhibit. The answer covers all of its fields, in both editions."""
+        by_number: dict[int, list[tuple[EditionKind, str, Mention]]] = {}
+        for edition in self.terms:
+            for number, field, mention in self._search_exhibits(edition):
+                by_number.setdefault(number, []).append((edition, field, mention))
+        for number, matches in sorted(by_number.items()):
+            mention = _join([found for _edition, _field, found in matches])
+            is_public_only = all(edition is EditionKind.public for edition, _field, _found in matches)
+            message = msg(
+                "Exhibit %(n)s may refer to %(company)s or its work, so %(editions)s will omit its "
+                "image, its URL and this text: “%(passage)s”",
+                n=number,
+                company=self._name_owners(mention),
+                editions=_EDITION_LABELS[EditionKind.public] if is_public_only else msg("both editions"),
+                passage=mention.passage,
+            )
+            yield (finding := self._ask(mention, number, message))
+            if not self._is_kept(finding):
+                for edition, field, _found in matches:
                     self.full["redacted"].setdefault(edition.value, []).append([number, field])
+
+    def _search_exhibits(self, edition: EditionKind) -> list[tuple[int, str, Mention]]:
+        """Return the exhibit's number, the field and the mention, for the fields that *edition* prints."""
+        omitted = editions.find_omitted_fields(self.full, edition, self.works)
+        return [
+            (exhibit["number"], field, mention)
+            for exhibit in editions.get_edition_exhibits(self.full, edition)
+            for field in EXHIBIT_FIELDS
+            if (exhibit["number"], field) not in omitted
+            for mention in self.terms[edition].exhibits.find(exhibit.get(field), is_title=field == "work")
+            if self._list_concerned(mention)
+        ]
 
     def _omit_signer_details(self) -> Iterator[Finding]:
         matches = [
@@ -205,16 +218,20 @@ class PassageReview:
 
 def _merge(mention: Mention, others: Iterable[Mention]) -> Mention:
     """Return *mention* with the terms and owners of the *others* that are in the same passage."""
-    terms = {one.term for one in (mention, *others) if one.passage == mention.passage}
-    text = " / ".join(sorted({term.text for term in terms}))
-    owner_ids = frozenset(key for term in terms for key in term.owner_ids)
-    return Mention(Term(text, owner_ids=owner_ids), mention.passage)
+    return _join([one for one in (mention, *others) if one.passage == mention.passage])
+
+
+def _join(mentions: Sequence[Mention]) -> Mention:
+    """Return one mention with the terms, owners and passages of all, whatever their order."""
+    text = " / ".join(sorted({one.term.text for one in mentions}))
+    owner_ids = frozenset(key for one in mentions for key in one.term.owner_ids)
+    return Mention(Term(text, owner_ids=owner_ids), " / ".join(sorted({one.passage for one in mentions})))
 
 
 def _refuse(found: Disclosure) -> Finding:
     message = msg(
-        "%(problem)s The company was promised this when it signed, and can agree to the text by signing "
-        "again.",
+        "%(problem)s The company was promised this when it signed. While signing is open, it can agree to "
+        "the text by signing again. After that, everyone must sign again.",
         problem=found.message,
     )
     return Finding("mention", message, blocking=True, fix="" if found.is_supplement else "text")

@@ -114,11 +114,13 @@ def get_mention_notice(
             return search_with(Matcher(names, titles, visible_names=visible_names))
         terms = [*map(Term, names), *(Term(title, is_title=True) for title in titles)]
         index = TermIndex(terms, map(Term, visible_names))
-        return _find_in_text(session, view, index), [
+        letter = _load_text(session, view)
+        exhibit_index = TermIndex(terms, map(Term, visible_names), [letter["subject"], letter["sections"]])
+        return _find(index, list_letter_texts(letter)), [
             mention
             for exhibit in list_enclosed_exhibits(redact_frame(view.frame))
             for field in EXHIBIT_FIELDS
-            for mention in _find(index, exhibit.get(field), is_title=field == "work")
+            for mention in _find(exhibit_index, exhibit.get(field), is_title=field == "work")
         ]
 
     mentions, in_exhibits = search()

@@ -93,6 +93,29 @@ def test_passage_with_several_secrets_is_one_question(case):
     assert "Report by" in str(case.issue(keep=list_targets(case)).editions[-1].projection)
 
 
+def test_exhibit_is_one_question_that_shows_every_passage(case):
+    case.list_works(1, "Bloom")
+    case.add_exhibit("Report by Company 2", work="Bloom (2019)", prompt="Draw “Bloom”")
+    case.vote()
+    (question,) = case.list_questions()
+    omitted, kept = case.project(), str(case.issue(keep=[question.target]).editions[-1].projection)
+    for passage in ("Report by Company 2", "Bloom (2019)", "Draw “Bloom”"):
+        assert passage in question.message.render("en")
+        assert (passage in omitted, passage in kept) == (False, True)
+
+
+def test_exhibit_may_repeat_a_title_in_the_text_but_not_name_its_owner(case):
+    case.list_works(2, "Bloom")
+    case.add_sentence("One example is “Bloom”.")
+    case.add_exhibit("Scene from “Bloom”", work="Bloom (2019)")
+    case.add_exhibit("Company 2 made “Bloom”")
+    case.vote()
+    (question,) = case.list_questions()
+    assert "Company 2 made" in question.message.render("en")
+    assert "Scene from" in case.project()
+    assert "<bdi>Scene from" not in case.read_as(2)
+
+
 def test_signer_details_are_omitted_unless_kept(case, monkeypatch):
     signer = {"name": "Ann Lee", "title": {"en": "Adviser to Company 2"}, "date": "2026-01-01"}
     monkeypatch.setattr(snapshot, "describe_signer", lambda *_args: signer)
@@ -119,7 +142,7 @@ def test_earlier_promise_holds_until_the_signer_is_shown_the_passage(case, monke
     assert "without the necessary consent" in case.read(case.staff)
     if signs_again:
         case.scenario.sign(1, consents=HIDDEN, passages=read_passages(case, "unnamed"))
-        assert case.reserve(keep=list_targets(case)).state == "reserved"
+        assert case.reserve().state == "reserved"
     else:
         with pytest.raises(Conflict, match="was promised"):
             case.reserve(keep=list_targets(case))
