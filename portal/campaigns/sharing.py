@@ -36,11 +36,18 @@ _EXHIBIT: Final = "\0exhibit "
 
 
 def check_texts(
-    session: Session, campaign_id: str, fields: Mapping[str, Any], reader_id: str | None, scope: str | None
+    session: Session,
+    campaign_id: str,
+    fields: Mapping[str, Any],
+    reader_id: str | None,
+    scope: str | None,
+    *,
+    is_title: bool = False,
 ) -> list[PassageError]:
     """Return an error for each passage of the *fields* that may be a secret from *reader_id*, or from anyone.
 
     Passages that staff kept earlier in *scope*, which is `PUBLIC` or a stored text, are left out.
+    Set *is_title* if the fields hold the title of a work.
     """
     return [
         PassageError(
@@ -56,7 +63,7 @@ def check_texts(
         for field, text in fields.items()
         if text
         for mention in find_secrets(
-            session, campaign_id, text, reader_id=reader_id, is_public=scope == PUBLIC
+            session, campaign_id, text, reader_id=reader_id, is_public=scope == PUBLIC, is_title=is_title
         )
         if not (scope and _was_kept(session, campaign_id, scope, mention))
     ]
@@ -69,13 +76,15 @@ def require_kept(
     fields: Mapping[str, Any],
     reader_id: str | None = None,
     scope: str | None = None,
+    *,
+    is_title: bool = False,
 ) -> None:
     """Log that the actor kept each passage that `check_texts` finds.
 
     If one was not kept, raise `UnconfirmedPassagesError` for a page, and `ValidationError` for a program.
     Both reveal the secret, so call this only for text that staff wrote.
     """
-    problems = check_texts(session, campaign_id, fields, reader_id, scope)
+    problems = check_texts(session, campaign_id, fields, reader_id, scope, is_title=is_title)
     if unkept := [problem for problem in problems if not (act and problem.digest in act.kept_passages)]:
         raise UnconfirmedPassagesError(unkept) if act and act.is_interactive else ValidationError(unkept)
     for problem in problems:
@@ -99,12 +108,14 @@ def require_shareable(
         unhide(session, campaign_id, text.strip())  # An earlier text with the same words may be hidden.
 
 
-def keep_exhibit_text(session: Session, act: Actor, campaign_id: str, text: str) -> None:
+def keep_exhibit_text(
+    session: Session, act: Actor, campaign_id: str, text: str, *, is_title: bool = False
+) -> None:
     """Log that staff shared an exhibit's *text* and its passages, so that sealing does not hide it again.
 
     `require_kept` is not enough, because it does not ask about a company that has made no choice.
     """
-    mentions = find_secrets(session, campaign_id, text, is_exhibit=True)
+    mentions = find_secrets(session, campaign_id, text, is_exhibit=True, is_title=is_title)
     for digest in (digest_of(text), *(mention.digest for mention in mentions)):
         subject = _name_decision(campaign_id, _EXHIBIT + text, digest)
         log.append(session, act, _KEPT, subject, {"campaign": campaign_id, "passage": digest})
@@ -155,12 +166,13 @@ def hide_if_secret(
     *,
     is_exhibit: bool = False,
     exempts_owner: bool = False,
+    is_title: bool = False,
 ) -> bool:
     """Hide *key*, and return True, if *text* has a passage that staff have not kept.
 
     Set *exempts_owner* if members have already seen the text, or for a program, which cannot be asked.
     """
-    found = find_secrets(session, campaign_id, text, is_exhibit=is_exhibit)
+    found = find_secrets(session, campaign_id, text, is_exhibit=is_exhibit, is_title=is_title)
     if is_exhibit:
         found = [one for one in found if not _was_kept(session, campaign_id, _EXHIBIT + text, one)]
     owners = [one.term.owner_ids for one in found if not _was_kept(session, campaign_id, text, one)]
@@ -211,9 +223,9 @@ def enqueue_mention_report(session: Session, act: Actor, campaign_id: str, membe
     enqueue_job(session, MENTIONS_JOB, f"{MENTIONS_JOB}:{new_id()}", payload, act.at)
 
 
-def list_unchecked_cases(session: Session) -> list[str]:
-    """Return the IDs of the campaigns in which `EVERY_TEXT` is hidden."""
-    return list(session.scalars(sa.select(HiddenText.campaign_id).filter_by(key_hash=hash_token(EVERY_TEXT))))
+def list_unchecked_cases(session: Session, marker: str = EVERY_TEXT) -> list[str]:
+    """Return the IDs of the campaigns in which a migration has hidden the key *marker*."""
+    return list(session.scalars(sa.select(HiddenText.campaign_id).filter_by(key_hash=hash_token(marker))))
 
 
 def list_strings(value: Any) -> list[str]:

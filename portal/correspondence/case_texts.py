@@ -13,7 +13,7 @@ from portal.campaigns.sharing import list_strings
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.correspondence.models import Delivery, Inquiry, Response
-from portal.drafting.shared_texts import list_draft_notes
+from portal.drafting.shared_texts import list_draft_notes, map_private_answers
 from portal.evidence.service import load_exhibits, map_exhibit_texts
 from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.published_texts import list_press_lines, list_register_texts
@@ -25,7 +25,7 @@ class CaseText:
     """A stored text. ``key`` hides it in `campaigns.sharing`: it is an entry's ID, or else the text itself.
 
     ``reader_id`` is set if it was written for one company, ``edit_issue_id`` if it is a response,
-    and ``press_issue_id`` if it is a line of a press statement.
+    and ``press_issue_id`` if it is a line of a press statement. An exhibit's work ``is_title``.
     """
 
     label: LazyMessage
@@ -36,6 +36,7 @@ class CaseText:
     edit_issue_id: str | None = None
     press_issue_id: str | None = None
     is_exhibit: bool = False
+    is_title: bool = False
 
     @property
     def digest(self) -> str:
@@ -65,9 +66,13 @@ def _iter_entries(session: Session, campaign_id: str) -> Iterator[CaseText]:
 
 
 def _iter_notes(session: Session, campaign_id: str) -> Iterator[CaseText]:
+    readers = map_private_answers(session, campaign_id)
+    for label, notes in list_draft_notes(session, campaign_id):
+        yield from (
+            CaseText(label, text, text, readers.get(text)) for text in sorted(set(list_strings(notes)))
+        )
     for label, values in (
         (msg("Summary"), load_campaign(session, campaign_id).summary),
-        *list_draft_notes(session, campaign_id),
         *list_round_notes(session, campaign_id),
     ):
         yield from (CaseText(label, text, text) for text in sorted(set(list_strings(values))))
@@ -82,7 +87,7 @@ def _iter_exhibits(session: Session, campaign_id: str) -> Iterator[CaseText]:
         if exhibit["number"] not in offered:
             label = msg("Exhibit %(n)s", n=exhibit["number"])
             for key, content in map_exhibit_texts(exhibit).items():
-                yield CaseText(label, key, content, is_exhibit=True)
+                yield CaseText(label, key, content, is_exhibit=True, is_title=key == exhibit.get("work"))
 
 
 def _iter_public_texts(session: Session, campaign_id: str) -> Iterator[CaseText]:

@@ -36,9 +36,14 @@ def list_texts_to_check(session: Session, act: Actor, *, campaign_id: str) -> li
     campaigns.get_campaign(session, act, campaign_id)
     items = []
     for text in list_case_texts(session, campaign_id):
-        is_hidden = sharing.is_hidden(session, campaign_id, text.key)
+        is_hidden = sharing.is_hidden(session, campaign_id, text.key, text.reader_id)
         problems = sharing.check_texts(
-            session, campaign_id, {"": text.content}, text.reader_id, None if is_hidden else _get_scope(text)
+            session,
+            campaign_id,
+            {"": text.content},
+            text.reader_id,
+            None if is_hidden else _get_scope(text),
+            is_title=text.is_title,
         )
         if problems or is_hidden:
             exempt_id = None if text.reader_id else sharing.find_exempt_id(session, campaign_id, text.key)
@@ -59,10 +64,18 @@ def set_text_shared(session: Session, act: Actor, *, campaign_id: str, digest: s
     if text is None:
         raise StaleDataError(msg("Reload the page."))
     if is_shared:
-        sharing.require_kept(session, act, campaign_id, {"": text.content}, text.reader_id, _get_scope(text))
+        sharing.require_kept(
+            session,
+            act,
+            campaign_id,
+            {"": text.content},
+            text.reader_id,
+            _get_scope(text),
+            is_title=text.is_title,
+        )
         sharing.unhide(session, campaign_id, text.key)
         if text.is_exhibit:
-            sharing.keep_exhibit_text(session, act, campaign_id, text.content)
+            sharing.keep_exhibit_text(session, act, campaign_id, text.content, is_title=text.is_title)
     else:
         sharing.hide(session, campaign_id, text.key)
     if is_shared and text.edit_issue_id:

@@ -1,21 +1,31 @@
-"""Record which texts release 0.4 hid on reading, so that they stay hidden until staff share them.
+"""After an upgrade, hide the texts that release 0.4 hid on reading, and the exhibits that 0.5 missed.
 
-A migration cannot run the search. It hides all texts of each case with a sealed letter until this has run.
+A migration cannot run the search, so it marks the cases. Coming from 0.4, all of a marked case's texts are
+hidden until this has run. What it hides stays hidden until staff share it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection
+from datetime import UTC, datetime
+from typing import Final
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import sharing
 from portal.campaigns.service import lock_campaign
+from portal.core.actor import Actor, system_actor
 from portal.correspondence.case_texts import CaseText, list_case_texts
+from portal.correspondence.emails import notify_case_staff
+from portal.letters.models import Edition
 from portal.letters.register import public_text
-from portal.letters.register.case_names import has_removed_name
+from portal.letters.register.case_names import has_removed_name, list_sealed_ids
 from portal.letters.register.queries import get_issue_row
+
+_UNCHECKED_WORKS: Final = "\0works"
+"""Marks a case whose exhibits' works have not been searched as titles."""
 
 
 def record_hidden_texts() -> None:
@@ -28,6 +38,39 @@ def record_hidden_texts() -> None:
                 sharing.unhide(session, campaign_id, sharing.EVERY_TEXT)
                 for key, owner_ids in hidden:
                     sharing.hide(session, campaign_id, key, owner_ids)
+    for campaign_id in db.fetch(sharing.list_unchecked_cases, _UNCHECKED_WORKS):
+        db.run(_hide_missed_exhibits, system_actor(datetime.now(UTC)), campaign_id)
+
+
+def _hide_missed_exhibits(session: Session, act: Actor, campaign_id: str) -> None:
+    """Hide each exhibit whose work may be secret, and email staff. What a person has kept stays shared."""
+    lock_campaign(session, campaign_id)
+    sharing.unhide(session, campaign_id, _UNCHECKED_WORKS)
+    public = sa.select(Edition.projection).where(
+        Edition.issue_id.in_(list_sealed_ids(session, campaign_id)), Edition.edition == "public"
+    )
+    printed = sharing.list_strings([projection["exhibits"] for projection in session.scalars(public)])
+    unchecked = [
+        text
+        for text in list_case_texts(session, campaign_id)
+        if text.is_title
+        and text.key not in printed
+        and not sharing.is_hidden(session, campaign_id, text.key)
+        and not sharing.was_exhibit_text_kept(session, campaign_id, text.content)
+    ]
+    for text in unchecked:
+        if sharing.hide_if_secret(
+            session, campaign_id, text.key, text.content, is_exhibit=True, exempts_owner=True, is_title=True
+        ):
+            # The queue drops duplicates, so staff get one email for the case.
+            notify_case_staff(
+                session,
+                act,
+                "correspondence/exhibits_hidden",
+                campaign_id,
+                about="upgrade",
+                case_id=campaign_id,
+            )
 
 
 def _find_hidden_texts(session: Session, campaign_id: str) -> list[tuple[str, Collection[str]]]:
@@ -35,7 +78,9 @@ def _find_hidden_texts(session: Session, campaign_id: str) -> list[tuple[str, Co
     hidden: list[tuple[str, Collection[str]]] = []
     for text in list_case_texts(session, campaign_id):
         owner_ids = (
-            set() if text.is_public else public_text.list_mentioned_ids(session, campaign_id, text.content)
+            set()
+            if text.is_public
+            else public_text.list_mentioned_ids(session, campaign_id, text.content, is_title=text.is_title)
         )
         if owner_ids - {text.reader_id} or _was_unpublished(session, campaign_id, text):
             hidden.append((text.key, owner_ids))

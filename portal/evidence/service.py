@@ -225,7 +225,10 @@ def edit_exhibit(
 
 
 def map_exhibit_texts(exhibit: Mapping[str, Any]) -> dict[str, str]:
-    """Map each typed text to the form in which it is searched. The work is quoted, since it is a title."""
+    """Map each typed text to the form in which staff see and keep it. The work is quoted.
+
+    Search the work with ``is_title``, because the title may be only part of it: “Bloom (2019)”.
+    """
     fields = ("title", "note", "url", "prompt", "product", "product_version", "file_name", "work")
     texts = list_strings([exhibit.get(name) for name in fields])
     return {text: f"“{text}”" if text == exhibit.get("work") else text for text in texts}
@@ -236,7 +239,13 @@ def _hide_new_secrets(session: Session, act: Actor, row: Exhibit, texts: Mapping
     if not _to_view(row).offered_by and has_issued_letter(session, row.campaign_id):
         for key, text in map_exhibit_texts(texts).items():
             hide_if_secret(
-                session, row.campaign_id, key, text, is_exhibit=True, exempts_owner=not act.is_interactive
+                session,
+                row.campaign_id,
+                key,
+                text,
+                is_exhibit=True,
+                exempts_owner=not act.is_interactive,
+                is_title=key == row.work,
             )
 
 
@@ -258,7 +267,15 @@ def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, publi
         hidden = [
             key
             for key, text in omitted.items()
-            if hide_if_secret(session, campaign_id, key, text, is_exhibit=True, exempts_owner=True)
+            if hide_if_secret(
+                session,
+                campaign_id,
+                key,
+                text,
+                is_exhibit=True,
+                exempts_owner=True,
+                is_title=key == exhibit.get("work"),
+            )
         ]
         if hidden or any(was_exhibit_text_kept(session, campaign_id, text) for text in omitted.values()):
             continue
@@ -273,9 +290,9 @@ def _unhide_if_no_longer_secret(session: Session, view: ExhibitView) -> None:
     """
     texts = map_exhibit_texts(vars(view))
     if is_hidden(session, view.campaign_id, list(texts)) and not any(
-        find_secrets(session, view.campaign_id, text, is_exhibit=True)
+        find_secrets(session, view.campaign_id, text, is_exhibit=True, is_title=key == view.work)
         or was_exhibit_text_kept(session, view.campaign_id, text)
-        for text in texts.values()
+        for key, text in texts.items()
     ):
         unhide(session, view.campaign_id, list(texts))
 

@@ -146,6 +146,7 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "correspondence/inquiry": _Email(msg("Enquiry received"), needs_account=True),
     "correspondence/mandate": _Email(msg("Mandate granted or revoked"), needs_account=True),
     "correspondence/mentions": _Email(msg("Check shared texts"), needs_account=True),
+    "correspondence/exhibits_hidden": _Email(msg("Exhibits hidden by an upgrade"), needs_account=True),
     "correspondence/overdue": _Email(msg("Response overdue"), needs_account=True),
     "desk/erasure_asked": _Email(msg("Account erasure request"), needs_account=True),
     "errands/ended": _Email(msg("Background task finished")),

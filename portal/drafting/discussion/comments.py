@@ -39,6 +39,7 @@ from portal.drafting.discussion.policy import (
     screen_contribution,
 )
 from portal.drafting.models import THREAD_TRANSITIONS, Comment, ThreadState
+from portal.drafting.shared_texts import find_only_reader
 from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.visibility import Audience, SharingState
@@ -165,7 +166,7 @@ def add_comment(
     _check_quote(quote, get_passage(revision.document, language, place).source)
     if act.is_staff and audience is not Audience.staff:
         require_shareable(
-            session, letter.campaign_id, "text", text, _find_only_reader(session, parent), act=act
+            session, letter.campaign_id, "text", text, find_only_reader(session, parent), act=act
         )
     row = Comment(
         id=new_id(),
@@ -182,7 +183,7 @@ def add_comment(
     session.flush()
     payload = {"letter": letter.id, "text": digest_bytes(row.text.encode()), "audience": audience.value}
     log.append(session, act, "drafting:comment:written", row.id, payload)
-    if audience is not Audience.staff and _find_only_reader(session, parent) is None:
+    if audience is not Audience.staff and find_only_reader(session, parent) is None:
         screen_contribution(session, act, row, letter=letter, text=row.text, language=act.language)
     add_to_digest(session, act, row)
     hold_reasons = load_uncleared_holds(session, [row.id])
@@ -193,13 +194,6 @@ def add_comment(
                 session, act, parent, template="drafting/answered", about=row.id, letter=letter, context={}
             )
     return _to_comment_view(act, row, load_authors(session, act, [row], settings)[row.id], hold_reasons)
-
-
-def _find_only_reader(session: Session, comment: Comment | None) -> str | None:
-    """Return the member that alone can read replies to *comment*, because it wrote privately to staff."""
-    while comment and comment.audience is not Audience.staff:
-        comment = session.get(Comment, comment.answers) if comment.answers else None
-    return comment.member_id if comment else None
 
 
 def reply_to_comment(

@@ -41,6 +41,7 @@ from portal.drafting.discussion.proposal_queries import (
 from portal.drafting.finished_pdf import NOT_EDITABLE, require_typed_text
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.service import LetterView
+from portal.drafting.shared_texts import find_only_reader
 from portal.drafting.text import plain_text
 from portal.drafting.text.alignment import track_passage
 from portal.drafting.text.edits import (
@@ -372,8 +373,9 @@ def _record_decision(
 def _notify_decision(
     session: Session, act: Actor, row: Proposal, letter: LetterView, *, count: int = 1
 ) -> None:
-    reader_id = row.member_id if row.audience is Audience.staff else None
-    require_shareable(session, letter.campaign_id, "reason", row.answer, reader_id, act=act)
+    require_shareable(
+        session, letter.campaign_id, "reason", row.answer, find_only_reader(session, row), act=act
+    )
     context = {"outcome": row.state.value, "reason": row.answer, "count": count}
     notify_author(
         session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context

@@ -67,10 +67,14 @@ def iter_withheld(
             yield mention.term
 
 
-def list_mentioned_ids(session: Session, campaign_id: str, text: str) -> set[str]:
+def list_mentioned_ids(session: Session, campaign_id: str, text: str, *, is_title: bool = False) -> set[str]:
     """Return the companies because of which a stored *text* was hidden from all others."""
     matcher, owners = _load_index(session, campaign_id, case_names.list_sealed_ids(session, campaign_id))
-    return {member_id for mention in matcher.find(text) for member_id in owners[fold(mention.term)]}
+    return {
+        member_id
+        for mention in matcher.find(text, is_title=is_title)
+        for member_id in owners[fold(mention.term)]
+    }
 
 
 def check_public_text(session: Session, row: Issue, text: str) -> LazyMessage | None:
