@@ -86,6 +86,7 @@ def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.
     _add_draft(result, staff, campaign.id, brief)
     _add_discussion(result, staff, actors)
     _add_open_vote(result, staff, actors, campaign.id, brief)
+    db.run(works.ask_claimants, staff, campaign_id=campaign.id, keys=[result.shared["claim_key"]])
     _add_offline_answers(result, staff, actors, campaign.id, brief, installation)
     refreshed = [refresh_actor(actor) for actor in (staff, *actors)]
     _add_corrected_vote(result, refreshed[0], refreshed[1:], campaign.id, brief)

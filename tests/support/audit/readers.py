@@ -33,12 +33,19 @@ _MAX_SIMILAR_PAGES = 12
 _POLL_SECONDS = 0.2
 
 
-def crawl(client: FlaskClient, starts: Iterable[str], *, full: bool) -> Iterator[tuple[str, TestResponse]]:
-    """Yield the URL and response of *starts* and of whatever they lead to. If *full*, also run exports."""
+def crawl(
+    client: FlaskClient, starts: Iterable[str], *, full: bool, skip: str | None = None
+) -> Iterator[tuple[str, TestResponse]]:
+    """Yield the URL and response of *starts* and of whatever they lead to. If *full*, also run exports.
+
+    URLs that contain the pattern *skip* are left out.
+    """
     queue, url_filter = deque(starts), SimilarUrlFilter(_MAX_SIMILAR_PAGES)
     exports = set()
     while queue:
         url = queue.popleft()
+        if skip and re.search(skip, url):
+            continue
         if _NOT_CRAWLED.match(url) or (not full and _ONLY_IN_FULL.search(url)) or not url_filter.takes(url):
             continue
         response = client.get(url, buffered=True)

@@ -12,7 +12,6 @@ from portal.core.ids import new_id
 from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS, ClaimAnswer
 from portal.works.claims import decisions, derivation, open_count, service
-from portal.works.claims.emails import _find_new_claims
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkRow
 from portal.works.lists.service import reopen_list
@@ -59,7 +58,7 @@ def random_work(rng):
     )
 
 
-def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=None):
+def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=None, **_options):
     """Reference for `derive_member_claims`: find the current lists independently and derive all claims."""
     joined = {
         p.member_id for p in service.campaigns.list_participants(session, campaign_id) if p.state == "joined"
@@ -77,6 +76,7 @@ def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=No
 
 @pytest.mark.integration
 @pytest.mark.parametrize("seed", range(2))
+@pytest.mark.usefixtures("all_public")
 def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeypatch):
     rng = random.Random(seed)
     actors = [add_member(scenario) for _ in range(6)]
@@ -228,6 +228,7 @@ def count_sqlite_steps():
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("all_public")
 def test_the_cost_of_a_members_claims_does_not_grow_with_other_works(database, monkeypatch):
     monkeypatch.setattr(
         decisions, "_log_decisions", lambda *_args: None
@@ -241,16 +242,19 @@ def test_the_cost_of_a_members_claims_does_not_grow_with_other_works(database, m
         for act in [add_member(scenario) for _ in range(size)]:
             scenario.submit_works(act, *other_works)
         db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
-        submission = scenario.submit_works(
+        scenario.submit_works(
             scenario.one, *our_works, *(WorkRow(f"Unshared {size} {n}") for n in range(size * 50))
         )
         keys = [claim.key for claim in own_claims(scenario, scenario.other)]
         db.run(works.mark_joint, scenario.other, **scenario.scope(scenario.other), keys=keys)
+        db.run(
+            works.ask_claimants,
+            scenario.staff,
+            campaign_id=scenario.campaign_id,
+            keys=db.fetch(works.find_askable_claims, scenario.campaign_id),
+        )
         with count_sqlite_steps() as steps, count_queries() as queries:
             assert read(scenario, works.count_open_claims, scenario.one.member_id) == 3
-            assert db.read(_find_new_claims, scenario.staff, submission_id=submission.id)[1] == {
-                scenario.one.member_id: 3
-            }
             keys = [claim.key for claim in own_claims(scenario, scenario.one)]
             assert db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 3
         return queries, len(steps)

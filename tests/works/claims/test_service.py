@@ -14,7 +14,6 @@ from portal import db
 from portal.core.errors import Conflict, NotFound, StaleDataError, ValidationError
 from portal.works import service as works
 from portal.works.claim_rules import DIFFERENT_WORKS, NOT_OURS, ClaimAnswer, ClaimState, MemberClaimStatus
-from portal.works.claims import derivation
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkKind, WorkListing, WorkRight, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
@@ -30,15 +29,6 @@ pytestmark = pytest.mark.both_databases
 @pytest.fixture
 def scenario(database) -> WorksScenario:
     return make_works_scenario()
-
-
-@pytest.fixture
-def all_public(monkeypatch):
-    """Treat every member as having signed publicly. `test_shared_works.py` has real signatures."""
-    choice = {"naming": "public", "listing": "public"}
-    monkeypatch.setattr(
-        derivation, "load_choices", lambda _session, _campaign, ids: dict.fromkeys(ids, choice)
-    )
 
 
 def ask_claimants(scenario):
