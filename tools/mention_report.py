@@ -1,9 +1,12 @@
 """Measure the search for withheld names and titles on real lists and texts.
 
-    python -m tools.mention_report NAMES TITLES TEXTS... [--japanese]
+    python -m tools.mention_report NAMES TITLES TEXTS... [--everyday FILE] [--japanese]
 
 Each file is a JSON array of strings. A trial draws 300 names and up to 10,000 titles, and withholds 45 and
 1,500 of them. Every question about a text counts as needless, even if the text does mean that company.
+
+The everyday file is a JSON object that maps some of the names to what people call those companies. Write it
+without consulting the search. Each is planted in every trial, with its company withheld.
 """
 
 import argparse
@@ -33,15 +36,21 @@ def main() -> None:
     parser.add_argument("names", type=Path)
     parser.add_argument("titles", type=Path)
     parser.add_argument("texts", type=Path, nargs="+")
+    parser.add_argument("--everyday", type=Path)
     parser.add_argument("--japanese", action="store_true")
     args = parser.parse_args()
     data = {path: json.loads(path.read_bytes()) for path in (args.names, args.titles, *args.texts)}
+    everyday = json.loads(args.everyday.read_bytes()) if args.everyday else {}
     separator, quoted = ("の", "『{}』") if args.japanese else (" ", "“{}”")
     rng = random.Random(1)
     results: dict[str, list[bool]] = defaultdict(list)
 
     def draw(path: Path, count: int) -> list[str]:
         return rng.sample(data[path], min(count, len(data[path])))
+
+    def is_found(index: TermIndex, owner: str, words: str) -> bool:
+        text = _plant(words, rng.choice(data[args.texts[0]]), separator, rng)
+        return any(owner in found.term.owner_ids for found in index.find(text))
 
     for _ in range(_TRIALS):
         names = [Term(name, False, frozenset({name})) for name in draw(args.names, 300)]
@@ -56,9 +65,11 @@ def main() -> None:
             ("quoted titles", quoted, titles[:100]),
             ("unquoted titles", "{}", titles[:100]),
         ):
-            for term in terms:
-                text = _plant(form.format(term.text), rng.choice(data[args.texts[0]]), separator, rng)
-                results[label].append(any(term.text in found.term.owner_ids for found in index.find(text)))
+            results[label] += [is_found(index, term.text, form.format(term.text)) for term in terms]
+        public = [term for term in names if term.text not in everyday][:255]
+        index = TermIndex((Term(name, False, frozenset({name})) for name in everyday), [*public, *listed])
+        for name, words in everyday.items():
+            results["everyday names"].append(is_found(index, name, words))
     for label, outcomes in results.items():
         print(f"{label}: {mean(outcomes):.1%} of {len(outcomes)}")
 

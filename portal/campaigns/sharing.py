@@ -59,6 +59,7 @@ def check_texts(
             mention.passage,
             tuple(owner.names for owner in roll_members(session, sorted(mention.term.owner_ids))),
             mention.digest,
+            mention.is_guess,
         )
         for field, text in fields.items()
         if text
@@ -85,6 +86,8 @@ def require_kept(
     Both reveal the secret, so call this only for text that staff wrote.
     """
     problems = check_texts(session, campaign_id, fields, reader_id, scope, is_title=is_title)
+    if not (act and act.is_interactive):  # A program cannot be asked, so a guess would block it for good.
+        problems = [problem for problem in problems if not problem.is_guess]
     if unkept := [problem for problem in problems if not (act and problem.digest in act.kept_passages)]:
         raise UnconfirmedPassagesError(unkept) if act and act.is_interactive else ValidationError(unkept)
     for problem in problems:
@@ -152,9 +155,10 @@ def is_publishable(session: Session, campaign_id: str, value: Any) -> bool:
     """Return False if a public text is hidden, or has a secret that staff have not kept.
 
     It is searched on reading, so that a name leaves the public pages as soon as its company removes it.
+    A guess removes nothing: staff find it among the texts to check.
     """
-    return not (
-        is_hidden(session, campaign_id, value) or check_texts(session, campaign_id, {"": value}, None, PUBLIC)
+    return not is_hidden(session, campaign_id, value) and all(
+        problem.is_guess for problem in check_texts(session, campaign_id, {"": value}, None, PUBLIC)
     )
 
 

@@ -37,13 +37,15 @@ class FieldError:
 class PassageError(FieldError):
     """A ``passage`` that may mention the secret ``term`` of the companies with the names ``owners``.
 
-    Show it only to staff, who keep the passage by sending back its ``digest``.
+    Show it only to staff, who keep the passage by sending back its ``digest``. One that ``is_guess`` has only
+    the leading words of a name.
     """
 
     term: str
     passage: str
     owners: tuple[Mapping[str, str], ...]
     digest: str
+    is_guess: bool = False
 
 
 class UnconfirmedPassagesError(Exception):

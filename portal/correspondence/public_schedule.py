@@ -119,7 +119,11 @@ def _describe_source(page: PublicLetterPage, removed_names: frozenset[str]) -> _
 
 def _read_sources(files: FileStore, sources: tuple[_Source, ...]) -> PublicSchedule:
     names = [name for source in sources for name in source.removed_names]
-    index = Matcher(names) if any(one.has_frozen_search for one in sources) else TermIndex(map(Term, names))
+    index = (
+        Matcher(names)
+        if any(one.has_frozen_search for one in sources)
+        else TermIndex(map(Term, names), guesses=False)
+    )
     find_removed = cache(lambda creator: bool(index.find(creator)))
     rows = (
         _omit_names(row, find_removed) if names else row

@@ -105,6 +105,11 @@ def get_base_key(name: str) -> str:
     return _JAPANESE_FORMS.sub("", "".join(_list_base_words(name))) or get_exact_key(name)
 
 
+def strip_legal_form(name: str) -> str:
+    """Return the words of *name* without its legal form, in lower case and separated by spaces."""
+    return _JAPANESE_FORMS.sub("", " ".join(_list_base_words(name)))
+
+
 def guess_short_keys(name: str) -> dict[str, bool]:
     """Map the keys of the ways in which a text may shorten or respell *name* to whether each is distinctive.
 

@@ -1,8 +1,8 @@
 """Find company names and titles of works in typed text. No I/O.
 
 Text and terms are compared word by word, ignoring case, width, accents, punctuation and spacing. A name also
-matches without its legal form, and a title without its volume. `_is_mention` is the only threshold. A mention
-may be a coincidence, so callers show it to a person, who decides.
+matches without its legal form, and a title without its volume. A company's everyday name is guessed from
+its leading words. A mention may be a coincidence, so callers show it to a person, who decides.
 """
 
 from __future__ import annotations
@@ -10,14 +10,15 @@ from __future__ import annotations
 import re
 import unicodedata
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from itertools import accumulate
 from typing import Any, Final, NamedTuple
 from urllib.parse import unquote
 
 from portal.core.digest import digest_of
-from portal.lib.company_names import get_base_key, guess_short_keys
+from portal.lib.company_names import get_base_key, guess_short_keys, is_legal_form, strip_legal_form
 from portal.lib.title_keys import fold, list_short_titles
 
 _HAN_AND_HANGUL: Final = "\u3005-\u3007\u3400-\u9fff\uf900-\ufaff\U00020000-\U0003ffff\uac00-\ud7a3"
@@ -26,6 +27,8 @@ _KATAKANA: Final = "\u30a1-\u30fa\u30fc-\u30fe"
 _MIN_JOINED_LENGTHS: Final = {_HAN_AND_HANGUL: 3, _HIRAGANA: 5, _KATAKANA: 6}
 """Scripts in which a word can end anywhere, and how long a name must be to count within a run of each."""
 _UNSPACED: Final = "".join(_MIN_JOINED_LENGTHS)
+_NAME_SUFFIXES: Final = "社様側"
+"""These follow a company's name without making it a longer word."""
 _TOKEN: Final = re.compile(rf"[{_UNSPACED}]|[^\W_{_UNSPACED}]+|&")
 _INVISIBLE: Final = re.compile("[*]{2}|[\u00ad\u200b-\u200f\u2060\ufe00-\ufe0f\ufeff\U000e0100-\U000e01ef]")
 _OPENING_QUOTE: Final = re.compile(r"([\"'*][^\w\s]*|[“‘„«「『《〈【]\W*)$")
@@ -50,11 +53,15 @@ class Term:
 
 @dataclass(frozen=True)
 class Mention:
-    """An occurrence of ``term`` as ``words``. ``passage`` is its sentence, shortened if very long."""
+    """An occurrence of ``term`` as ``words``. ``passage`` is its sentence, shortened if very long.
+
+    If it ``is_guess``, the words only begin the name. Ignore it wherever no person can overrule it.
+    """
 
     term: Term
     passage: str
     words: str = field(default="", compare=False)
+    is_guess: bool = field(default=False, compare=False)
 
     @property
     def digest(self) -> str:
@@ -74,41 +81,58 @@ class TermIndex:
     """Finds *terms*, except where they are, or are part of, a *public* term.
 
     A text may also repeat the titles and the whole sentences of *repeatable*, a string or JSON value.
+    With *guesses*, the leading words of a name also match, unless a public name contains them.
     Building the index takes time linear in the number of terms; searching hardly depends on their number.
     """
 
-    def __init__(self, terms: Iterable[Term], public: Iterable[Term] = (), repeatable: Any = None) -> None:
-        self._terms = _index_terms(terms)
-        self._term_keys = sorted({key for key, _is_title in self._terms})
+    def __init__(
+        self,
+        terms: Iterable[Term],
+        public: Iterable[Term] = (),
+        repeatable: Any = None,
+        *,
+        guesses: bool = True,
+    ) -> None:
+        self._terms = _index_terms(terms, _list_forms)
+        names = {term for term in self._terms.values() if guesses and not term.is_title}
+        self._leading = _index_terms(names, _list_leading_words)
+        self._term_keys = sorted({key for key, _is_title in (*self._terms, *self._leading)})
         self._public_terms = tuple(public if self._terms else ())
         self._repeatable = [match for text in _iter_texts(repeatable) for match in self._search(text)]
 
     @cached_property
     def _public(self) -> dict[tuple[str, bool], Term]:
         """Built on the first match, because most texts have none and most terms are public."""
-        return _index_terms(self._public_terms)
+        return _index_terms(self._public_terms, _list_forms)
+
+    @cached_property
+    def _shared_keys(self) -> set[str]:
+        """The leading words that a public name also contains."""
+        names = _iter_texts([term.text for term in self._public_terms if not term.is_title])
+        return {key for name in names for _start, _end, key in _iter_keys(name, self._term_keys)}
 
     @cached_property
     def _all_keys(self) -> list[str]:
         return sorted({*self._term_keys, *(key for key, _is_title in self._public)})
 
     def find(self, value: Any, *, is_title: bool = False) -> list[Mention]:
-        """Return the distinct mentions in a string, or in the strings of a JSON value, in order.
+        """Return the distinct mentions in a string, or in a JSON value's strings, in order but guesses last.
 
         Set *is_title* for a field that holds the title of a work, so that it needs no quotation marks.
         """
         mentions = (
-            Mention(term, " ".join("".join(span).split()), span.words)
+            Mention(term, " ".join("".join(span).split()), span.words, is_guess)
             for text in _iter_texts(value)
-            for term, span in self._search(text, is_title=is_title)
+            for term, span, is_guess in self._search(text, is_title=is_title)
             if not any(
                 term == known and (term.is_title or _repeats(span, source))
-                for known, source in self._repeatable
+                for known, source, _is_guess in self._repeatable
             )
         )
-        return list(dict.fromkeys(mentions))
+        return list(dict.fromkeys(sorted(mentions, key=lambda mention: mention.is_guess)))
 
-    def _search(self, text: str, *, is_title: bool = False) -> Iterator[tuple[Term, _Span]]:
+    def _search(self, text: str, *, is_title: bool = False) -> Iterator[tuple[Term, _Span, bool]]:
+        """Yield each term that *text* mentions, where, and whether that is a guess."""
         if not any(_iter_keys(text, self._term_keys)):
             return
         public_end = 0
@@ -126,7 +150,17 @@ class TermIndex:
                     public_end = end if _is_mention(public, span, is_title) else public_end
                 elif term and end > term_ends.get(term.text, 0) and _is_mention(term, span, is_title):
                     term_ends[term.text] = end
-                    yield term, span
+                    yield term, span, False
+            term = self._leading.get((key, False))
+            is_covered = end <= max((public_end, *term_ends.values()))
+            if (
+                term
+                and not is_covered
+                and key not in self._shared_keys
+                and _is_everyday_name(term, span, text)
+            ):
+                term_ends[term.text] = end
+                yield term, span, True
 
 
 def _iter_keys(text: str, keys: list[str]) -> Iterator[tuple[int, int, str]]:
@@ -173,6 +207,22 @@ def _is_mention(term: Term, span: _Span, is_title_field: bool) -> bool:
     return has_capital and (len(later) >= 2 or not (first.islower() or fold(first) in {"the", "a", "an"}))
 
 
+def _is_everyday_name(term: Term, span: _Span, text: str) -> bool:
+    """Return True if *span*, which spells the leading words of *term*, is used as a name in *text*."""
+    words = span.words
+    if re.search(f"[{_UNSPACED}]", words):
+        # These scripts have no capitals, but an ordinary word soon appears in several compounds.
+        letter, escaped = f"(?![{_NAME_SUFFIXES}])[{_HAN_AND_HANGUL}{_KATAKANA}]", re.escape(words)
+        is_ordinary = len(set(re.findall(f"{letter}{escaped}|{escaped}{letter}", text))) > 1
+    elif len(fold(words)) <= 2:
+        is_ordinary = not (words.isupper() and words.isalnum())  # Such as "On" and "U.S."
+    else:
+        is_ordinary = f" {words.lower()} " in text and words.lower() not in term.text
+    is_split = any(mark in words and mark not in term.text for mark in ",.、。")
+    unsuffixed = span._replace(after=re.sub(f"^[{_NAME_SUFFIXES}]", " ", span.after))
+    return not (is_ordinary or is_split) and _is_mention(term, unsuffixed, False)
+
+
 def _repeats(span: _Span, source: _Span) -> bool:
     """Return True if *span* is within a copy of the sentence of *source*. A bare name is no sentence."""
     before, after = fold(source.before), fold(source.after)
@@ -180,22 +230,34 @@ def _repeats(span: _Span, source: _Span) -> bool:
     return is_sentence and fold(span.before).endswith(before) and fold(span.after).startswith(after)
 
 
-def _index_terms(terms: Iterable[Term]) -> dict[tuple[str, bool], Term]:
+def _index_terms(
+    terms: Iterable[Term], list_forms: Callable[[Term], list[str]]
+) -> dict[tuple[str, bool], Term]:
     """Index the terms by each of their keys and ``is_title``. Terms that share a key pool their owners."""
     index: dict[tuple[str, bool], Term] = {}
     for term in sorted(terms, key=lambda term: (len(term.text), term.text)):
-        for key in set(map(fold, (term.text, *_list_short_forms(term)))) - {""}:
+        for key in set(map(fold, list_forms(term))) - {""}:
             first = index.setdefault((key, term.is_title), term)
             if not term.owner_ids <= first.owner_ids:
                 index[key, term.is_title] = replace(first, owner_ids=first.owner_ids | term.owner_ids)
     return index
 
 
-def _list_short_forms(term: Term) -> list[str]:
+def _list_forms(term: Term) -> list[str]:
     if term.is_title:
-        return list_short_titles(term.text)
+        return [term.text, *list_short_titles(term.text)]
     guesses = guess_short_keys(term.text)
-    return [get_base_key(term.text), *(key for key, is_distinctive in guesses.items() if is_distinctive)]
+    return [
+        term.text,
+        get_base_key(term.text),
+        *(key for key, is_distinctive in guesses.items() if is_distinctive),
+    ]
+
+
+def _list_leading_words(term: Term) -> list[str]:
+    """Return each beginning of a name. In a script without spaces, only the text shows where a word ends."""
+    tokens = _TOKEN.findall(strip_legal_form(term.text).removeprefix("the "))
+    return [words for words in accumulate(tokens) if not (words.isdigit() or is_legal_form(words))]
 
 
 def _iter_texts(value: Any) -> Iterator[str]:

@@ -71,3 +71,28 @@ def test_digest_depends_only_on_the_sentence():
 def test_passage_includes_both_parties_to_a_lawsuit(sentence):
     (mention,) = TermIndex(TERMS).find(f"We met in Kyiv. {sentence} It is pending.")
     assert mention.passage == sentence
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "guesses"),
+    [
+        ("Kazahaya Games Ltd", "Kazahaya has signed.", ["Kazahaya"]),
+        ("The Blue Heron Press Ltd", "We asked Blue Heron’s counsel.", ["Blue Heron"]),
+        ("株式会社風早ゲームス", "風早様が署名した。", ["風早"]),
+        ("カザハヤゲームス株式会社", "カザハヤが署名した。", ["カザハヤ"]),
+        ("Kazahaya Games Ltd", "Kazahaya, or Kazahaya Games, has signed.", []),
+        ("Harbour Books Ltd", "Harbour fees rose, and the harbour is full.", []),
+        ("On Air Ltd", "On Monday we met.", []),
+        ("Company of Wolves Ltd", "The Company agrees.", []),
+        ("株式会社データ工房", "学習データとデータ収集", []),
+        ("中日本映像株式会社", "その中、日本は遅れた。", []),
+    ],
+)
+def test_leading_words_are_a_guess_if_used_as_a_name(name, text, guesses):
+    assert [one.words for one in TermIndex([Term(name)]).find(text) if one.is_guess] == guesses
+
+
+def test_leading_words_that_a_public_name_shares_are_not_mentions():
+    assert find("Aoba signed.") == NAMES[:1]
+    assert find("Aoba signed.", public=[Term("Studio Aoba Inc.")]) == []
+    assert find("Aoba signed.", guesses=False) == []

@@ -49,19 +49,10 @@ class PassageReview:
 
     def apply(self) -> list[Finding]:
         """Write the omissions and the kept passages into ``full``, and return what was not kept."""
-        redacted = self.full.setdefault("redacted", {})
+        self.full.setdefault("redacted", {})
         findings = [*self._check_promises(), *self._check_text()]
         if not uses_frozen_search(self.full):
-            creators = {name for work in self.works for name in work.creators}
-            urls = {
-                url: get_url_words(url) for work in self.works for url in filter(is_url, work.identifiers)
-            }
-            texts = {name: name for name in creators} | urls
-            redacted["creators"] = {
-                edition.value: sorted(value for value, text in texts.items() if terms.names.find(text))
-                for edition, terms in self.terms.items()
-            }
-            findings += [*self._omit_exhibit_fields(), *self._omit_signer_details()]
+            findings += [*self._omit_creators(), *self._omit_exhibit_fields(), *self._omit_signer_details()]
         omit_exhibit_urls(self.full, self.works)
         distinct: dict[str, Finding] = {}
         for finding in findings:
@@ -88,10 +79,11 @@ class PassageReview:
                 term, passage = mention.term, mention.passage
                 owner_ids = self._list_concerned(mention)
                 is_agreed = all(self._was_shown(key, mention) for key in owner_ids)
-                if is_agreed or mention.digest in seen:
+                is_needless = mention.is_guess and terms.withholding_ids.isdisjoint(owner_ids)
+                if is_agreed or is_needless or mention.digest in seen:
                     continue
                 seen.add(mention.digest)
-                if self._is_promised(owner_ids) and not uses_frozen_search(self.full):
+                if self._is_promised(owner_ids) and not (mention.is_guess or uses_frozen_search(self.full)):
                     kind = TermKind.work if term.is_title else TermKind.company
                     yield _refuse(
                         Disclosure(edition, "sections", kind, term.text, passage, Effect.blocks, ())
@@ -143,6 +135,35 @@ class PassageReview:
             "“%(passage)s”",
             **params,
         )
+
+    def _omit_creators(self) -> Iterator[Finding]:
+        """Omit the creators and URLs that name an unnamed company. Ask about guesses, once per company."""
+        texts = _map_creator_texts(self.works)
+        omitted: dict[str, set[str]] = {edition.value: set() for edition in self.terms}
+        guesses: dict[frozenset[str], list[tuple[EditionKind, str]]] = {}
+        for edition, terms in self.terms.items():
+            listed = editions.list_edition_works(self.full, edition, self.works) if texts else ()
+            printed = {value for work in listed for value in (*work.creators, *work.identifiers)}
+            for value, text in texts.items():
+                mentions = terms.names.find(text)
+                if not all(mention.is_guess for mention in mentions):
+                    omitted[edition].add(value)
+                elif mentions and value in printed:
+                    guesses.setdefault(_join(mentions).term.owner_ids, []).append((edition, value))
+        for owner_ids, matches in guesses.items():
+            passage = " / ".join(sorted({value for _edition, value in matches}))
+            mention = Mention(Term("", owner_ids=owner_ids), passage, is_guess=True)
+            message = msg(
+                "A creator or URL in the list of works may refer to %(company)s, so an edition that does not "
+                "name that company will omit it: “%(passage)s”",
+                company=self._name_owners(mention),
+                passage=passage,
+            )
+            yield (finding := self._ask(mention, "creators", message))
+            if not self._is_kept(finding):
+                for edition, value in matches:
+                    omitted[edition].add(value)
+        self.full["redacted"]["creators"] = {key: sorted(values) for key, values in omitted.items()}
 
     def _omit_exhibit_fields(self) -> Iterator[Finding]:
         """Ask once about each exhibit. The answer covers all of its fields, in both editions."""
@@ -201,7 +222,7 @@ class PassageReview:
                 entry.pop(key, None)  # type: ignore[attr-defined]  # A new record's entries are dicts.
 
     def _ask(self, mention: Mention, place: int | str, message: LazyMessage) -> Finding:
-        if self._is_promised(mention.term.owner_ids):
+        if self._is_promised(mention.term.owner_ids) and not mention.is_guess:
             return Finding("mention", message)
         return Finding(PASSAGE, message, target=digest_of([place, mention.passage]))
 
@@ -216,6 +237,12 @@ class PassageReview:
         return join_messages([multilingual_message(self.company_names[key]) for key in owner_ids])
 
 
+def _map_creator_texts(works: Sequence[ScheduledWork]) -> dict[str, str]:
+    """Map each creator and URL of the *works* to the text in which to search for names."""
+    urls = {url: get_url_words(url) for work in works for url in filter(is_url, work.identifiers)}
+    return {name: name for work in works for name in work.creators} | urls
+
+
 def _merge(mention: Mention, others: Iterable[Mention]) -> Mention:
     """Return *mention* with the terms and owners of the *others* that are in the same passage."""
     return _join([one for one in (mention, *others) if one.passage == mention.passage])
@@ -225,7 +252,8 @@ def _join(mentions: Sequence[Mention]) -> Mention:
     """Return one mention with the terms, owners and passages of all, whatever their order."""
     text = " / ".join(sorted({one.term.text for one in mentions}))
     owner_ids = frozenset(key for one in mentions for key in one.term.owner_ids)
-    return Mention(Term(text, owner_ids=owner_ids), " / ".join(sorted({one.passage for one in mentions})))
+    passage = " / ".join(sorted({one.passage for one in mentions}))
+    return Mention(Term(text, owner_ids=owner_ids), passage, is_guess=all(one.is_guess for one in mentions))
 
 
 def _refuse(found: Disclosure) -> Finding:

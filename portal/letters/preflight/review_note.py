@@ -41,7 +41,7 @@ def note_mentions(
     is_nameless = choice is Publication.letter
     indexes = (
         TermIndex(secret, [*parties, *public]),
-        TermIndex(asked, parties if is_nameless else [*parties, *public], list(sealed)),
+        TermIndex(asked, parties if is_nameless else [*parties, *public], list(sealed), guesses=False),
     )
     secrets, members = (index.find([text, addresses]) for index in indexes)
     if secrets or members:

@@ -323,7 +323,9 @@ def _find_mentioned(session: Session, view: RoundView, answers: Iterable[SignOnA
     if not (names := [answer.organisation for answer in answers if answer.naming is not Naming.public]):
         return set()
     document = drafting.load_revision(session, view.revision_id).document
-    return {mention.term.text for mention in TermIndex(map(Term, names)).find(document.as_json())}
+    return {
+        mention.term.text for mention in TermIndex(map(Term, names), guesses=False).find(document.as_json())
+    }
 
 
 def _to_answer(row: SignOnRequest) -> SignOnAnswer:

@@ -126,7 +126,7 @@ def get_mention_notice(
     mentions, in_exhibits = search()
     if any(mention.kind is TermKind.company for mention in (*mentions, *in_exhibits)):
         # Only now read the roll, which can be long: the match may be part of another member's name.
-        mentions, in_exhibits = search(*_list_longer_names(get_roll(session, view.id), line))
+        mentions, in_exhibits = search(*_list_other_names(session, view, line))
     return MentionNotice(
         in_text=_summarize(mentions),
         in_exhibits=_summarize(in_exhibits),
@@ -217,7 +217,7 @@ def list_broken_promises(session: Session, view: RoundView, at: datetime) -> tup
     if promised_ids and "supplements" not in view.frame:
         secret, public = list_terms(session, view.campaign_id)
         owners = {term.text: key for term in secret for key in term.owner_ids & promised_ids}
-        index = TermIndex((term for term in secret if term.text in owners), public)
+        index = TermIndex((term for term in secret if term.text in owners), public, guesses=False)
         mentions = {owners[mention.term]: mention for mention in _find_in_text(session, view, index)}
         for key, names in member_names(session, mentions).items():
             results.setdefault(key, NamedMember(names, mentions[key], False, key))
@@ -266,10 +266,13 @@ def _list_names(line: RollLine) -> list[str]:
     return [name for name in (*line.names.values(), line.legal_name) if name]
 
 
-def _list_longer_names(roll: Sequence[RollLine], line: RollLine) -> list[str]:
+def _list_other_names(session: Session, view: RoundView, line: RollLine) -> list[str]:
     """Return the other members' names, such as an affiliate's, that are not just a form of this member's."""
     own_keys = {get_base_key(name) for name in _list_names(line)}
+    roll = get_roll(session, view.id)
     names = (name for other in roll if other.member_id != line.member_id for name in _list_names(other))
+    if not uses_frozen_search(view.frame):
+        return [name for name in names if get_base_key(name) not in own_keys]
     return [
         name for name in names if any(key in (base := get_base_key(name)) and key != base for key in own_keys)
     ]
