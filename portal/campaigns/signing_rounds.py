@@ -31,6 +31,9 @@ ROUNDS: Final = sa.table(
     sa.column("frozen_at", Instant),
 )
 _COUNTERSIGNINGS: Final = sa.table("countersigning", sa.column("round_id", Id), sa.column("state"))
+_IS_SENT_BACK: Final = sa.exists().where(
+    _COUNTERSIGNINGS.c.round_id == ROUNDS.c.id, _COUNTERSIGNINGS.c.state == "refused"
+)
 
 
 def has_live_round(session: Session, campaign_id: str) -> bool:
@@ -38,14 +41,11 @@ def has_live_round(session: Session, campaign_id: str) -> bool:
 
     An issued letter counts, because supplements reuse its frame. The caller locks the campaign.
     """
-    is_sent_back = sa.exists().where(
-        _COUNTERSIGNINGS.c.round_id == ROUNDS.c.id, _COUNTERSIGNINGS.c.state == "refused"
-    )
     is_live = sa.exists().where(
         LETTERS.c.campaign_id == campaign_id,
         ROUNDS.c.letter_id == LETTERS.c.id,
         ROUNDS.c.state.in_(("open", "carried")),
-        ~is_sent_back,
+        ~_IS_SENT_BACK,
     )
     return bool(session.scalar(sa.select(is_live)))
 
@@ -57,9 +57,10 @@ def has_issued_letter(session: Session, campaign_id: str) -> bool:
 
 
 def omits_disputed_works(session: Session, campaign_id: str) -> bool:
-    """Return True if a letter is out for signature under the earlier rule, which omits unresolved claims."""
+    """Return True if a letter awaits signatures or issue under the earlier rule, which omits open claims."""
     in_case = LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
-    frames = session.scalars(sa.select(ROUNDS.c.frame).where(*in_case, ROUNDS.c.state == "open")).all()
+    is_pending = ROUNDS.c.state.in_(("open", "carried")), ROUNDS.c.frozen_at.is_(None), ~_IS_SENT_BACK
+    frames = session.scalars(sa.select(ROUNDS.c.frame).where(*in_case, *is_pending)).all()
     return not all(map(prints_lists_as_signed, frames))
 
 

@@ -266,7 +266,7 @@ def test_failed_delivery_is_a_todo_until_a_later_one_succeeds(app_and_letter):
 
 
 @pytest.mark.integration
-def test_holds_and_claims_are_no_longer_todos_after_issue(app_and_letter, monkeypatch):
+def test_holds_are_no_longer_todos_after_issue(app_and_letter, monkeypatch):
     _app, issued = app_and_letter
     pending = SimpleNamespace(
         comments=0,

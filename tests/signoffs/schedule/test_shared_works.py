@@ -60,6 +60,8 @@ def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_roun
     before_closing = draft()[1]
     scenario.carry(2)
     assert len(before_closing) == len(draft()[1]) == (0 if is_earlier else 2)
+    claims_page = site.get(scenario.staff, f"/campaigns/{scenario.campaign_id}/works/claims")
+    assert ("printed as signed" in claims_page) is not is_earlier
 
 
 @pytest.mark.parametrize(
