@@ -50,27 +50,22 @@ def _hide_missed_exhibits(session: Session, act: Actor, campaign_id: str) -> Non
         Edition.issue_id.in_(list_sealed_ids(session, campaign_id)), Edition.edition == "public"
     )
     printed = sharing.list_strings([projection["exhibits"] for projection in session.scalars(public)])
-    unchecked = [
-        text
+    missed = [
+        text.digest
         for text in list_case_texts(session, campaign_id)
         if text.is_title
         and text.key not in printed
         and not sharing.is_hidden(session, campaign_id, text.key)
         and not sharing.was_exhibit_text_kept(session, campaign_id, text.content)
-    ]
-    for text in unchecked:
-        if sharing.hide_if_secret(
+        and sharing.hide_if_secret(
             session, campaign_id, text.key, text.content, is_exhibit=True, exempts_owner=True, is_title=True
-        ):
-            # The queue drops duplicates, so staff get one email for the case.
-            notify_case_staff(
-                session,
-                act,
-                "correspondence/exhibits_hidden",
-                campaign_id,
-                about="upgrade",
-                case_id=campaign_id,
-            )
+        )
+    ]
+    if missed:
+        about = missed[0][-16:]
+        notify_case_staff(
+            session, act, "correspondence/exhibits_hidden", campaign_id, about=about, case_id=campaign_id
+        )
 
 
 def _find_hidden_texts(session: Session, campaign_id: str) -> list[tuple[str, Collection[str]]]:
