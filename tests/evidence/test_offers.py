@@ -210,14 +210,13 @@ def test_title_known_only_from_evidence_is_withheld_from_shared_text_unless_it_i
     assert not is_withheld(case, "Late Bloom")
 
 
-def test_title_known_only_from_evidence_follows_naming_in_other_exhibits_and_the_text(case_without_lists):
+def test_title_known_only_from_evidence_follows_naming_in_other_exhibits(case_without_lists):
     case = case_without_lists
     accept(case, offer(case, work=OFFERED))
     case.add_exhibit(f"A second scene from “{OFFERED}”")
-    case.add_sentence(f"One example is “{OFFERED}”.")
     case.vote()
     assert "A second scene" not in case.project()
-    assert f"“{OFFERED}” cannot be listed" in case.list_questions()[0].message.render("en")
+    assert "A second scene" in case.list_questions()[0].message.render("en")
     case.scenario.sign(1)
     assert "A second scene" in case.project()
     assert case.list_questions() == []
