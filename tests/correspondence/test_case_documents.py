@@ -409,3 +409,13 @@ def test_japanese_regulator_letter_has_its_date_sender_and_closing_on_the_right(
     day, sender, closing = ("".join(paragraph.itertext()) for paragraph in aligned)
     assert (day, closing) == ("2026年11月21日", "敬具")
     assert issued.letter.editions[0].projection["association"]["names"]["ja"] in sender
+
+
+def test_drafts_about_a_japanese_letter_have_no_english_copy(issued):
+    sections = build_sections([Block("", BlockKind.paragraph, "新料金に反対します。")])
+    text = Document(("ja",), "ja", {"ja": "料金"}, {"ja": sections})
+    letter = {**issued.letter.editions[0].projection, **text.as_json()}
+    case = documents.EscalationCase(letter, issued.get_addenda(), ())
+    for build in (documents.build_regulator_letter, documents.build_public_statement):
+        assert build(case).languages == ("ja",)
+        assert render(build(case)).count("新料金に反対します。") == 1

@@ -35,7 +35,7 @@ from portal.letters.record.supporters import count_supporters
 from portal.letters.register.addenda import LetterAddenda, SignatoryStatus
 
 LANGUAGES: Final = ("en", "ja")
-"""The languages of generated documents, regardless of the letter's. A follow-up uses the letter's."""
+"""The languages that generated documents can have. A follow-up uses the letter's."""
 
 Text = Mapping[str, str]
 DocumentPart = tuple[LazyMessage, Sequence[LazyMessage]]
@@ -543,10 +543,13 @@ def _build_document(case: EscalationCase, title: LazyMessage, parts: Sequence[Do
     """Assemble a document under its date and sender, omitting sections that have no paragraphs.
 
     It has a Japanese text only if the letter or the association's name does. The prevailing text is first.
+    A letter that is only in Japanese has nothing to quote in English, so its documents have no English text.
     """
     has_japanese = "ja" in (*case.letter["languages"], *case.letter["association"]["names"])
     both = LANGUAGES[::-1] if case.letter["prevails"] == "ja" else LANGUAGES
-    languages = both if has_japanese else ("en",)
+    languages: tuple[str, ...] = both if has_japanese else ("en",)
+    if set(case.letter["languages"]) == {"ja"}:
+        languages = ("ja",)
     stamp = localize_stamp("予行 / REHEARSAL ", languages) if case.letter["rehearsal"] else ""
     sections = {}
     for language in languages:
