@@ -3,7 +3,7 @@
 python -m tools.typed_titles_report
 """
 
-from portal.signoffs.schedule.typed_titles import is_doubtful, strip_list_markers
+from portal.signoffs.schedule.typed_titles import is_doubtful, split_quoted_titles, strip_list_markers
 from tools.datasets import TEST_DATA
 from tools.encoding_report import load_titles
 
@@ -11,7 +11,7 @@ from tools.encoding_report import load_titles
 def main() -> None:
     for column in ("title_english", "title_japanese", "title"):
         titles = sorted({title.strip() for title in load_titles(TEST_DATA / "catalogue", column)} - {""})
-        typed = strip_list_markers(titles)
+        typed = [split_quoted_titles(line)[0] for line in strip_list_markers(titles)]
         doubted = list(filter(is_doubtful, typed))
         shortened = [title for title, line in zip(titles, typed, strict=True) if title != line]
         print(f"{column}: {len(titles)} titles, {len(doubted)} doubted {doubted}, shortened {shortened}")

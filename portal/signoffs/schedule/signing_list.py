@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import unicodedata
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
@@ -12,7 +13,7 @@ from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.signoffs.answers.participation import get_default_listing, get_own_stage, join_letter
 from portal.signoffs.schedule.earlier_lists import copy_earlier_list
-from portal.signoffs.schedule.typed_titles import strip_list_markers
+from portal.signoffs.schedule.typed_titles import split_quoted_titles, strip_list_markers
 from portal.works import service as works
 from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns, parse_work_columns
@@ -43,17 +44,19 @@ class ListEntry:
 
 
 def parse_titles(text: str) -> list[works.WorkRow]:
-    """Return a work for each distinct line. Raises `ValidationError` for a line that cannot be a title."""
+    """Return a work for each distinct title. Raises `ValidationError` for a line that cannot be one."""
     lines = {number: line.strip() for number, line in enumerate(text.splitlines(), 1) if line.strip()}
-    numbers, problems = list(lines), []
-    titles = strip_list_markers(list(lines.values()))
-    for number, title in zip(numbers, titles, strict=True):
-        if "\t" in title:
+    numbers, titles, problems = [], [], []
+    for number, line in zip(lines, strip_list_markers(list(lines.values())), strict=True):
+        if "\t" in line:
             message = msg(
                 "Line %(line)s has several columns. Paste only the titles, or upload the spreadsheet.",
                 line=number,
             )
             raise ValidationError([FieldError("works_titles", message)])
+        for title in split_quoted_titles(line):
+            numbers.append(number)
+            titles.append(title)
     rows, _valid = parse_work_columns(
         {WorkField("title"): titles},
         numbers,
@@ -63,7 +66,12 @@ def parse_titles(text: str) -> list[works.WorkRow]:
     )
     if problems:
         raise ValidationError(problems)
-    return list({row.title: row for row in rows}.values())
+    return list({_normalize_title(row.title): row for row in rows}.values())
+
+
+def _normalize_title(title: str) -> tuple[str, ...]:
+    """Ignore enclosing quotes and character width. Other punctuation may be all that marks a sequel."""
+    return tuple(split_quoted_titles(unicodedata.normalize("NFKC", title)))
 
 
 def is_submitted_by_signing(saved: works.ListView) -> bool:
@@ -107,14 +115,13 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
 def _add_works(session: Session, act: Actor, saved: works.ListView, rows: Sequence[works.WorkRow]) -> bool:
     """Add the titles that the list lacks, with any restriction that they last had. Return False if none."""
     campaign_id, member_id = saved.campaign_id, saved.member_id
-    listed = set(
-        lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id).fields["title"]
-    )
+    draft = lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id)
+    listed = {part for title in draft.fields["title"] for part in _normalize_title(title)}
     consents = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows(rows))
     new = [
         replace(row, consent=consent)
         for row, consent in zip(rows, consents, strict=True)
-        if row.title not in listed
+        if not listed.issuperset(_normalize_title(row.title))
     ]
     if new:
         lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)

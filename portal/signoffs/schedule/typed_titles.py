@@ -1,4 +1,4 @@
-"""Remove list markers from typed lines, and recognise lines that are probably not titles. No I/O."""
+"""Remove list markers and quotes from typed lines, and recognise lines that are not like titles. No I/O."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ _LIST_MARKER: Final = re.compile(
     r"(?:[(（]?(?P<number>\d{1,5})(?:[.)](?![!-~])|[．）、](?!\d)|\t)|[-*–](?=\s)|[•・●◦▪·\uf0b7①-⑳])\s*(?=\S)"
 )
 _MAX_NUMBERING_GAP: Final = 100
+_QUOTED: Final = r'(?:「[^「」]+」|『[^『』]+』|｢[^｢｣]+｣|《[^《》]+》|“[^“”]+”|"[^"]+")'
+_QUOTED_TITLES: Final = re.compile(rf"(?:{_QUOTED}[\s、､,，;；・/／。]*)+")
 
 _WORKS: Final = r"(?:titles|works|films|books|songs|publications|catalog(?:ue)?|repertoire)"
 _PLACEHOLDER: Final = (
@@ -25,13 +27,26 @@ _HEADING: Final = (
 _NOTE: Final = (
     r"(?:please )?(?:see|as|as per|refer to) (?:the |our )?"
     r"(?:attach\w+|enclos\w+|list|spreadsheet|website)\b.*"
-    r"|(?:see|as|same as) (?:above|below|before|last (?:time|year))|(?:list |file )?attached"
+    r"|(?:see|as|same as) (?:above|below)|(?:list |file )?attached"
     rf"|(?:all (?:of )?(?:our )?|(?:our )?(?:entire|whole|full) ){_WORKS}\b.*"
     r"|(?:notes?|nb|ps|tel|注|備考):.*|※.*|https?://\S+|please (?:call|contact|email|note)\b.*"
     r"|(?:(?:we|i) )?will (?:send|email|upload)\b.*|(?:list|more|details) to follow"
     r"|(?:別紙|別添|添付|別途|弊社|当社|全作品|(?:すべて|全て)の(?:作品|著作物)|(?:後日|追って).*(?:送|提出|連絡)).*"
 )
-_NOT_A_TITLE: Final = re.compile(f"{_PLACEHOLDER}|{_HEADING}|{_NOTE}")
+_EARLIER_LIST: Final = (
+    r"(?:see|as|(?:the )?same(?: \w+)? as) (?:(?:in|for|per) )?(?:the |our )?"
+    r"(?:before|previous(?:ly)?|(?:last|previous|earlier|first|original) (?:time|year|letter|list)\b.*)"
+    r"|same|ditto|unchanged|no (?:changes?|additions)(?: (?:from|since|to) .+)?"
+    r"|(?:as )?(?:already|previously) (?:sent|submitted|provided|given|listed)\b.*"
+    r"|(?:前回|前便|先日|以前|従来|従前|昨年|前年|初回|上記|下記|(?:前|先|最初)の(?:書簡|リスト))"
+    r".*(?:同じ|おなじ|同様|同一|[とど]おり|通り|まま|参照|提出|送付|リスト|変更|変わ).*"
+    r"|(?:同上|同前|(?:[上前][とに])?同じ|.*(?:提出|送付|登録|回答)済み?)(?:です|の.+)?"
+    r"|(?:特に)?(?:(?:変更|追加|変わり)[・、はも]?)+(?:なし|無し?|ありません|ございません)(?:です)?"
+)
+_SEVERAL_WORKS: Final = (
+    rf"{_QUOTED}.*(?:(?:と|及び|および|and) ?{_QUOTED}|(?:ほか|他|など|等)(?:多数|\d+\w+)?)"
+)
+_NOT_A_TITLE: Final = re.compile(f"{_PLACEHOLDER}|{_HEADING}|{_NOTE}|{_EARLIER_LIST}|{_SEVERAL_WORKS}")
 _CONTACT_DETAILS: Final = re.compile(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
 
 
@@ -47,6 +62,13 @@ def strip_list_markers(lines: Sequence[str]) -> list[str]:
         line[marker.end() :] if marker and int(marker["number"] or 0) <= highest else line
         for line, marker in zip(lines, markers, strict=True)
     ]
+
+
+def split_quoted_titles(line: str) -> list[str]:
+    """Split a line that has only quoted titles, such as 「A」「B」. Any other line is one title."""
+    if not _QUOTED_TITLES.fullmatch(line):
+        return [line]
+    return [quoted[1:-1].strip() or quoted for quoted in re.findall(_QUOTED, line)]
 
 
 def is_doubtful(title: str) -> bool:

@@ -39,3 +39,26 @@ def test_titles_that_begin_like_a_note_are_not_doubted():
         "1999",
     ]
     assert list(filter(is_doubtful, titles)) == []
+
+
+@pytest.mark.parametrize("text", ["「海」「山」", "1. 『海』、『山』", '“海”, "山"', "海\n『海』\n｢山｣"])
+def test_each_quoted_title_is_one_work(text):
+    assert [row.title for row in parse_titles(text)] == ["海", "山"]
+
+
+def test_quotes_within_a_title_are_kept():
+    assert [row.title for row in parse_titles("「海」の歌\n『「山」の歌』")] == ["「海」の歌", "「山」の歌"]
+
+
+def test_references_to_an_earlier_list_or_several_works_are_doubted():
+    lines = [
+        "前回と同じ",
+        "前回どおりです。",
+        "同上",
+        "変更なし",
+        "提出済み",
+        "Same as the last letter",
+        "As before",
+    ]
+    lines += ["No changes", "Already sent", "「海」と「山」", "『海』ほか3点"]
+    assert list(filter(is_doubtful, [*lines, "同じ空の下", "昨年の雪", "Same Old Song"])) == lines
