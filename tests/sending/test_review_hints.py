@@ -1,5 +1,6 @@
 """Review shows how the letter will look, points out likely mistakes and offers the last rule."""
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -52,3 +53,16 @@ def test_local_links_are_pointed_out_once_there_is_a_mail_server(app, site, offi
     assert LOCAL_LINKS in page
     assert LOCAL_LINKS in site.get(office.staff, "/members")
     press(site, page, 303, send="1")
+
+
+def test_review_links_to_exhibits(site, office):  # noqa: F811
+    (path,) = lxml.html.fromstring(open_review(site)).xpath("//a[.='Add exhibits']/@href")
+    assert "Add multiple exhibits" in site.get(office.staff, path)
+
+
+@pytest.mark.parametrize(("company", "is_unsorted"), [("株式会社北斗", True), ("ホクト", False)])
+def test_review_promises_an_order_only_if_the_names_can_be_sorted(site, office, company, is_unsorted):  # noqa: F811
+    lines = f"{company}, Jo, jo@hokuto.example"
+    path = site.post(office.staff, f"/drafts/{office.letter.id}/signers", lines=lines).location
+    page = press(site, site.get(office.staff, path), 200, save_options="1", order_rule="gojuon")
+    assert ("No particular order" in page) == is_unsorted

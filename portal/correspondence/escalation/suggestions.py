@@ -44,7 +44,8 @@ def suggest_escalation_steps(
         steps[EscalationStep.follow_up] = msg("A demand has been only partly met.")
     if any(status.overdue for status in demands):
         steps |= dict.fromkeys(
-            (EscalationStep.follow_up, *harsher_steps), msg("A deadline has passed without a response.")
+            (EscalationStep.follow_up, *harsher_steps),
+            msg("A demand is still unanswered after its deadline."),
         )
     if Assessment.refused in assessments:
         steps |= dict.fromkeys(harsher_steps, msg("A demand has been rejected."))

@@ -27,6 +27,7 @@ from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.identity.people.email_addresses import address_key
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members import service as members
+from portal.members.names import is_sortable
 from portal.members.people.colleagues import list_colleagues
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
@@ -366,7 +367,7 @@ def _render_review(
         signatory_style=SIGNATORY_STYLE_LABELS[
             letter_review.frame.get("presentation", {}).get("signatories", "names")
         ],
-        signatory_order=ORDER_LABELS[letter_review.frame["order"]],
+        signatory_order=_describe_order(letter_review),
         notices=list_import_notices(letter_review.letter),
         doubts=list_remaining_doubts(
             letter_review.letter, letter_review.document, letter_review.frame["addressee"]
@@ -385,6 +386,15 @@ def _render_review(
     )
     failed = problems or editor.wrong or form.errors
     return page, Conflict.status if stale else editor.status if failed else 200
+
+
+def _describe_order(letter_review: service.Review) -> str:
+    rule = letter_review.frame["order"]
+    if all(is_sortable(line, rule) for line in letter_review.lines):
+        return str(ORDER_LABELS[rule])
+    return msg("No particular order (some phonetic or Latin-script names are missing)").render(
+        current_language()
+    )
 
 
 def _list_copied(signers: dict[str, str]) -> dict[str, list[str]]:

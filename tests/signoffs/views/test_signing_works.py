@@ -101,3 +101,11 @@ def test_preview_offers_to_sign_only_a_plain_approval_of_the_letter_shown(link, 
     page = preview(link, **ANSWER | change)
     assert "Submit this list" in page.text
     assert SIGN_UPLOAD not in page.text
+
+
+def test_link_says_that_a_list_is_kept_and_retyped_titles_are_listed_once(site, link, signed_titles):
+    assert "or for one that it follows up, is kept" in link.text
+    link.press("Approve and sign", works_titles="星の航海士\n灯2", **ANSWER).enter_code()
+    page = open_link(site).press("Approve and sign", works_titles="『星の航海士』『灯２』『山』", **ANSWER)
+    page.enter_code().press("Sign with these details")
+    assert signed_titles() == ["星の航海士", "灯2", "山"]
