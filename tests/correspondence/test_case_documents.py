@@ -419,3 +419,4 @@ def test_drafts_about_a_japanese_letter_have_no_english_copy(issued):
     for build in (documents.build_regulator_letter, documents.build_public_statement):
         assert build(case).languages == ("ja",)
         assert render(build(case)).count("新料金に反対します。") == 1
+        assert documents.render_document_text(build(case), "en") == render(build(case))

@@ -307,7 +307,8 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
 
 
 def render_document_text(document: Document, language: str) -> str:
-    """Render one language of a document as plain text, with one paragraph per line."""
+    """Render a document in *language*, or else its prevailing one, as text with one paragraph per line."""
+    language = language if language in document.languages else document.prevails
     parts = (
         "\n".join([section.heading, *(to_plain_text(block.text) for block in section.blocks)]).lstrip("\n")
         for section in document.sections[language]
