@@ -45,8 +45,7 @@ def find_secrets(
     secret, public = list_terms(session, campaign_id, is_exhibit=is_exhibit) if value else ((), ())
     if not secret:
         return []
-    texts = session.execute(sa.select(TEXTS).filter_by(campaign_id=campaign_id))
-    letters = [row.document for row in texts if row.is_sealed or not is_public]
+    letters = list_letter_documents(session, campaign_id, sealed_only=is_public)
     mentions = _build_index(secret, public, json.dumps(letters)).find(value, is_title=is_title)
     if is_public and (removed := list_name_removals(session, campaign_id)):
         # A removed name leaves public texts even where they quote the letter.
@@ -55,6 +54,12 @@ def find_secrets(
         mentions = list(dict.fromkeys([*mentions, *index.find(value)]))
     own_ids = list_company_ids(session, reader_id) if reader_id else ()
     return [mention for mention in mentions if mention.term.owner_ids.isdisjoint(own_ids)]
+
+
+def list_letter_documents(session: Session, campaign_id: str, *, sealed_only: bool) -> list[Any]:
+    """Return the text of each of the case's letters, as last sent for signature."""
+    texts = session.execute(sa.select(TEXTS).filter_by(campaign_id=campaign_id))
+    return [row.document for row in texts if row.is_sealed or not sealed_only]
 
 
 @lru_cache(maxsize=2)  # One form can have many texts, and indexing a catalogue is slow.

@@ -29,6 +29,8 @@ _MIN_JOINED_LENGTHS: Final = {_HAN_AND_HANGUL: 3, _HIRAGANA: 5, _KATAKANA: 6}
 _UNSPACED: Final = "".join(_MIN_JOINED_LENGTHS)
 _NAME_SUFFIXES: Final = "社様側"
 """These follow a company's name without making it a longer word."""
+_LIST_WORDS: Final = "等他及並又"
+"""These begin the words for “and”, “or” and “etc.”, which follow a title without a break."""
 _TOKEN: Final = re.compile(rf"[{_UNSPACED}]|[^\W_{_UNSPACED}]+|&")
 _INVISIBLE: Final = re.compile("[*]{2}|[\u00ad\u200b-\u200f\u2060\ufe00-\ufe0f\ufeff\U000e0100-\U000e01ef]")
 _OPENING_QUOTE: Final = re.compile(r"([\"'*][^\w\s]*|[“‘„«「『《〈【]\W*)$")
@@ -55,7 +57,8 @@ class Term:
 class Mention:
     """An occurrence of ``term`` as ``words``. ``passage`` is its sentence, shortened if very long.
 
-    If it ``is_guess``, the words only begin the name. Ignore it wherever no person can overrule it.
+    If it ``is_guess``, the words only begin the name, or are a short title without quotation marks.
+    Ignore it wherever no person can overrule it.
     """
 
     term: Term
@@ -81,7 +84,7 @@ class TermIndex:
     """Finds *terms*, except where they are, or are part of, a *public* term.
 
     A text may also repeat the titles and the whole sentences of *repeatable*, a string or JSON value.
-    With *guesses*, the leading words of a name also match, unless a public name contains them.
+    With *guesses*, short unquoted titles also match, and the leading words of a name that no public name has.
     Building the index takes time linear in the number of terms; searching hardly depends on their number.
     """
 
@@ -94,6 +97,7 @@ class TermIndex:
         guesses: bool = True,
     ) -> None:
         self._terms = _index_terms(terms, _list_forms)
+        self._guesses = guesses
         names = {term for term in self._terms.values() if guesses and not term.is_title}
         self._leading = _index_terms(names, _list_leading_words)
         self._term_keys = sorted({key for key, _is_title in (*self._terms, *self._leading)})
@@ -148,9 +152,11 @@ class TermIndex:
                 # The short form of a public term does not make another term's full form public.
                 if public and not (term and fold(term.text) == key != fold(public.text)):
                     public_end = end if _is_mention(public, span, is_title) else public_end
-                elif term and end > term_ends.get(term.text, 0) and _is_mention(term, span, is_title):
-                    term_ends[term.text] = end
-                    yield term, span, False
+                elif term and end > term_ends.get(term.text, 0):
+                    is_guess = not _is_mention(term, span, is_title)
+                    if not is_guess or (self._guesses and term.is_title and _is_short_title(span)):
+                        term_ends[term.text] = end
+                        yield term, span, is_guess
             term = self._leading.get((key, False))
             is_covered = end <= max((public_end, *term_ends.values()))
             if (
@@ -205,6 +211,19 @@ def _is_mention(term: Term, span: _Span, is_title_field: bool) -> bool:
         return has_capital or len(later) >= 4 or bool(later and " " not in words)
     # Two words need a capital each. An article's does not count: "The House passed the bill".
     return has_capital and (len(later) >= 2 or not (first.islower() or fold(first) in {"the", "a", "an"}))
+
+
+def _is_short_title(span: _Span) -> bool:
+    """Return True if *span* is a Japanese phrase that is longer than a word, and not part of a compound."""
+    before, words, after = span
+    kanji, katakana, hiragana = (
+        len(re.findall(f"[{script}]", words)) for script in (_HAN_AND_HANGUL, _KATAKANA, _HIRAGANA)
+    )
+    # Ordinary words have up to four kanji, two kanji with an ending, or only kana.
+    is_phrase = kanji >= 5 or (kanji + katakana >= 3 and hiragana > 0) or min(kanji, katakana) >= 2
+    compound = f"[{_HAN_AND_HANGUL}](?![{_LIST_WORDS}])[{_HAN_AND_HANGUL}]|[{_KATAKANA}]{{2}}"
+    edges = (before[-1:] + words[0], words[-1] + after[:1])
+    return is_phrase and not any(re.match(compound, edge) for edge in edges)
 
 
 def _is_everyday_name(term: Term, span: _Span, text: str) -> bool:

@@ -96,3 +96,23 @@ def test_leading_words_that_a_public_name_shares_are_not_mentions():
     assert find("Aoba signed.") == NAMES[:1]
     assert find("Aoba signed.", public=[Term("Studio Aoba Inc.")]) == []
     assert find("Aoba signed.", guesses=False) == []
+
+
+@pytest.mark.parametrize(
+    ("title", "text", "is_found"),
+    [
+        ("紅蓮の庭", "紅蓮の庭は停止済み。", True),
+        ("古都の猫", "なお、古都の猫等を削除した。", True),
+        ("月影忍法帖", "月影忍法帖の主人公", True),
+        ("日本の庭", "日本の庭園", False),
+        ("日本の庭", "西日本の庭", False),
+        ("秘密", "秘密を守る。", False),
+        ("損害賠償", "損害賠償を求める。", False),
+        ("取り消し", "取り消しを求める。", False),
+        ("プロジェクト", "このプロジェクトは続く。", False),
+    ],
+)
+def test_short_unquoted_title_is_a_guess_if_it_stands_alone_as_a_phrase(title, text, is_found):
+    terms = [Term(title, is_title=True)]
+    assert [one.is_guess for one in TermIndex(terms).find(text)] == ([True] if is_found else [])
+    assert TermIndex(terms, guesses=False).find(text) == []

@@ -4,23 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
 from portal.campaigns.secrets import list_terms
 from portal.evidence.offers import list_offered_titles
-from portal.letters.record.editions import get_hidden_content
+from portal.letters.record.editions import find_omitted_fields, get_edition_exhibits, get_hidden_content
 from portal.letters.record.redaction import list_member_names
 from portal.letters.record.schema import VISIBLE_CONSENTS, EditionKind, ScheduledWork
-from portal.lib.mentions import Term, TermIndex
+from portal.letters.record.supporters import list_all_named
+from portal.lib.mentions import Mention, Term, TermIndex
 from portal.members.aliases import map_aliases
+from portal.signoffs.disclosure.promises import uses_frozen_search
 from portal.signoffs.rounds.case_queries import list_roll_names
 from portal.works.service import load_submitted_titles
 from portal.works.submissions.service import map_submitters
 
 Letter = tuple[Mapping[str, Any], Sequence[ScheduledWork]]
 """A full record and its works."""
+_NO_TERMS: Final = TermIndex(())
 
 
 @dataclass(frozen=True)
@@ -30,18 +33,36 @@ class EditionTerms:
     ``names`` has the companies that it does not name, ``text`` adds the secret titles, and ``exhibits`` every
     title that it neither lists nor prints in its text. Companies that did not sign count, or an omission
     would show who signed. ``withholding_ids`` are the companies that have any secret.
+
+    Exhibits may repeat the texts of the case's earlier letters, and the exhibits that those ``printed``,
+    except for the terms that a company has ``narrowed`` since.
     """
 
     names: TermIndex
     text: TermIndex
     exhibits: TermIndex
     withholding_ids: frozenset[str]
+    narrowed: TermIndex = _NO_TERMS
+    printed: Sequence[Mapping[str, Any]] = ()
+
+    def search_exhibit(self, exhibit: Mapping[str, Any], field: str) -> list[Mention]:
+        """Return the mentions in one *field* that the case's letters have not already shown."""
+        indexes = [self.narrowed] if exhibit in self.printed else [self.narrowed, self.exhibits]
+        return [one for index in indexes for one in index.find(exhibit.get(field), is_title=field == "work")]
 
 
 def load_edition_terms(
-    session: Session, campaign_id: str, edition: EditionKind, letter: Letter, sealed: Iterable[Letter]
+    session: Session,
+    campaign_id: str,
+    edition: EditionKind,
+    letter: Letter,
+    sealed: Iterable[Letter],
+    standing: Sequence[Letter] = (),
 ) -> EditionTerms:
-    """Return the terms for *letter*. What the *sealed* letters show stays shown, unless it is now secret."""
+    """Return the terms for *letter*. What the *sealed* letters show stays shown, unless it is now secret.
+
+    *standing* has those that were not withdrawn or replaced, oldest first.
+    """
     full, works = letter
     secret = {*list_terms(session, campaign_id, edition=edition.value)[0]}
     texts = {term.text for term in secret}
@@ -62,12 +83,43 @@ def load_edition_terms(
         terms = shown if key in named_ids else names
         terms.update(Term(text, False, frozenset({key})) for text in (name, *aliases.get(key, ())))
     in_exhibits = (*names, *secret, *_list_titles(session, campaign_id)) if full["exhibits"] else ()
+    narrowed = _find_narrowed(secret - shown, edition, standing) if standing and in_exhibits else ()
+    own_text, *earlier_texts = ([one["subject"], one["sections"]] for one, _works in (letter, *standing))
     return EditionTerms(
         names=TermIndex(names, (term for term in shown if not term.is_title)),
         text=TermIndex(names | secret, shown),
-        exhibits=TermIndex(set(in_exhibits) - shown, shown, [full["subject"], full["sections"]]),
+        exhibits=TermIndex(set(in_exhibits) - shown, shown, [own_text, earlier_texts]),
         withholding_ids=frozenset(key for term in secret for key in term.owner_ids),
+        narrowed=TermIndex(narrowed, shown, own_text),
+        printed=[exhibit for earlier in standing for exhibit in _list_printed(earlier, edition)],
     )
+
+
+def _find_narrowed(secret: set[Term], edition: EditionKind, letters: Sequence[Letter]) -> set[Term]:
+    """Return the *secret* terms, except those withheld on the first of the *letters* and ever since."""
+    (first, works), visible = letters[0], VISIBLE_CONSENTS[edition]
+    unnamed_ids = {
+        one["member"]
+        for one in list_all_named(first)
+        if one["consent"] not in visible and "agreed" not in one
+    }
+    withheld = {title for work in works if work.consent not in visible for title in work.all_titles}
+    shown = {term.text for earlier in letters for term in _iter_shown(earlier, edition)}
+    return {
+        term
+        for term in secret
+        if term.text in shown
+        or not (term.owner_ids <= unnamed_ids or (term.is_title and term.text in withheld))
+    }
+
+
+def _list_printed(letter: Letter, edition: EditionKind) -> list[Mapping[str, Any]]:
+    """Return the exhibits that an officer reviewed for all companies, and that *edition* printed whole."""
+    full, works = letter
+    if uses_frozen_search(full) or "supplements" in full:
+        return []
+    omitted = {number for number, _field in find_omitted_fields(full, edition, works)}
+    return [exhibit for exhibit in get_edition_exhibits(full, edition) if exhibit["number"] not in omitted]
 
 
 def _iter_shown(letter: Letter, edition: EditionKind) -> Iterator[Term]:

@@ -166,17 +166,17 @@ class PassageReview:
         self.full["redacted"]["creators"] = {key: sorted(values) for key, values in omitted.items()}
 
     def _omit_exhibit_fields(self) -> Iterator[Finding]:
-        """Ask once about each exhibit. The answer covers all of its fields, in both editions."""
-        by_number: dict[int, list[tuple[EditionKind, str, Mention]]] = {}
+        """Ask once about each exhibit. All its fields are omitted, since any may describe what one names."""
+        by_number: dict[int, list[tuple[EditionKind, Mention]]] = {}
         for edition in self.terms:
-            for number, field, mention in self._search_exhibits(edition):
-                by_number.setdefault(number, []).append((edition, field, mention))
+            for number, mention in self._search_exhibits(edition):
+                by_number.setdefault(number, []).append((edition, mention))
         for number, matches in sorted(by_number.items()):
-            mention = _join([found for _edition, _field, found in matches])
-            is_public_only = all(edition is EditionKind.public for edition, _field, _found in matches)
+            mention = _join([found for _edition, found in matches])
+            is_public_only = all(edition is EditionKind.public for edition, _found in matches)
             message = msg(
                 "Exhibit %(n)s may refer to %(company)s or its work, so %(editions)s will omit its "
-                "image, its URL and this text: “%(passage)s”",
+                "image and its whole description, including: “%(passage)s”",
                 n=number,
                 company=self._name_owners(mention),
                 editions=_EDITION_LABELS[EditionKind.public] if is_public_only else msg("both editions"),
@@ -184,18 +184,19 @@ class PassageReview:
             )
             yield (finding := self._ask(mention, number, message))
             if not self._is_kept(finding):
-                for edition, field, _found in matches:
-                    self.full["redacted"].setdefault(edition.value, []).append([number, field])
+                for edition in [EditionKind.public] if is_public_only else list(self.terms):
+                    omitted = self.full["redacted"].setdefault(edition.value, [])
+                    omitted.extend([number, field] for field in EXHIBIT_FIELDS)
 
-    def _search_exhibits(self, edition: EditionKind) -> list[tuple[int, str, Mention]]:
-        """Return the exhibit's number, the field and the mention, for the fields that *edition* prints."""
+    def _search_exhibits(self, edition: EditionKind) -> list[tuple[int, Mention]]:
+        """Return the exhibit's number and the mention, for the fields that *edition* prints."""
         omitted = editions.find_omitted_fields(self.full, edition, self.works)
         return [
-            (exhibit["number"], field, mention)
+            (exhibit["number"], mention)
             for exhibit in editions.get_edition_exhibits(self.full, edition)
             for field in EXHIBIT_FIELDS
             if (exhibit["number"], field) not in omitted
-            for mention in self.terms[edition].exhibits.find(exhibit.get(field), is_title=field == "work")
+            for mention in self.terms[edition].search_exhibit(exhibit, field)
             if self._list_concerned(mention)
         ]
 

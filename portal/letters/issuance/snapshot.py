@@ -80,8 +80,9 @@ def build_reviewed_record(
     supporters = list_supporters(session, act, round_id=frozen.round_id)
     full, works = _build_draft(session, act, frozen, house, supporters)
     full = publication.apply_publication_choice(full, choice)
-    issues = (session.get_one(Issue, key) for key in case_names.list_sealed_ids(session, campaign_id))
+    issues = [session.get_one(Issue, key) for key in case_names.list_sealed_ids(session, campaign_id)]
     sealed = [(issue.record, [*map(deserialize_scheduled_work, issue.works)]) for issue in issues]
+    standing = [letter for issue, letter in zip(issues, sealed, strict=True) if issue.ended_at is None]
     signoffs = (*frozen.signoffs, *(supporter.printed for supporter in supporters if supporter.printed))
     company_ids = {key for key, _name in list_roll_names(session, campaign_id)}
     company_ids.update(participant.member_id for participant in list_participants(session, campaign_id))
@@ -89,7 +90,7 @@ def build_reviewed_record(
         full=full,
         works=works,
         terms={
-            edition: load_edition_terms(session, campaign_id, edition, (full, works), sealed)
+            edition: load_edition_terms(session, campaign_id, edition, (full, works), sealed, standing)
             for edition in editions.list_editions(full)
         },
         signoffs={signoff.member_id: signoff for signoff in signoffs},

@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.secrets import list_terms
+from portal.campaigns.secrets import list_letter_documents, list_terms
 from portal.core.digest import digest_of
 from portal.drafting import service as drafting
 from portal.evidence.offers import list_offered_titles
@@ -108,14 +108,16 @@ def get_mention_notice(
 
     names = [*_list_names(line), *map_aliases(session).get(line.member_id, ())]
 
-    def search(*other_names: str) -> tuple[list[Mention], list[Mention]]:
+    def search(*other_names: str, sealed: Sequence[object] = ()) -> tuple[list[Mention], list[Mention]]:
         visible_names = [*list_party_names(view.frame), *other_names]
         if uses_frozen_search(view.frame):
             return search_with(Matcher(names, titles, visible_names=visible_names))
         terms = [*map(Term, names), *(Term(title, is_title=True) for title in titles)]
         index = TermIndex(terms, map(Term, visible_names))
         letter = _load_text(session, view)
-        exhibit_index = TermIndex(terms, map(Term, visible_names), [letter["subject"], letter["sections"]])
+        exhibit_index = TermIndex(
+            terms, map(Term, visible_names), [letter["subject"], letter["sections"], sealed]
+        )
         return _find(index, list_letter_texts(letter)), [
             mention
             for exhibit in list_enclosed_exhibits(redact_frame(view.frame))
@@ -124,9 +126,10 @@ def get_mention_notice(
         ]
 
     mentions, in_exhibits = search()
-    if any(mention.kind is TermKind.company for mention in (*mentions, *in_exhibits)):
+    if in_exhibits or any(mention.kind is TermKind.company for mention in mentions):
+        sealed = list_letter_documents(session, view.campaign_id, sealed_only=True) if in_exhibits else ()
         # Only now read the roll, which can be long: the match may be part of another member's name.
-        mentions, in_exhibits = search(*_list_other_names(session, view, line))
+        mentions, in_exhibits = search(*_list_other_names(session, view, line), sealed=sealed)
     return MentionNotice(
         in_text=_summarize(mentions),
         in_exhibits=_summarize(in_exhibits),

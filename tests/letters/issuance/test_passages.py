@@ -11,12 +11,13 @@ from portal import db
 from portal.audit.models import LogEntry
 from portal.core import layouts
 from portal.core.errors import Conflict
+from portal.correspondence.text_review import list_texts_to_check
 from portal.drafting.composition.brief import Publication
 from portal.letters import supplements
 from portal.letters.issuance import snapshot
 from portal.letters.preflight import publication
 from portal.letters.preflight.service import check_draft
-from portal.letters.service import publish_issue
+from portal.letters.service import publish_issue, withdraw_issue
 from portal.signoffs import service as signoffs
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.forms.answers import SignoffForm
@@ -95,10 +96,11 @@ def test_passage_with_several_secrets_is_one_question(case):
 
 def test_exhibit_is_one_question_that_shows_every_passage(case):
     case.list_works(1, "Bloom")
-    case.add_exhibit("Report by Company 2", work="Bloom (2019)", prompt="Draw “Bloom”")
+    case.add_exhibit("Report by Company 2", work="Bloom (2019)", prompt="Draw “Bloom”", product="Bloom mod")
     case.vote()
     (question,) = case.list_questions()
     omitted, kept = case.project(), str(case.issue(keep=[question.target]).editions[-1].projection)
+    assert ("Bloom" in omitted, "Bloom mod" in kept) == (False, True)
     for passage in ("Report by Company 2", "Bloom (2019)", "Draw “Bloom”"):
         assert passage in question.message.render("en")
         assert (passage in omitted, passage in kept) == (False, True)
@@ -114,6 +116,41 @@ def test_exhibit_may_repeat_a_title_in_the_text_but_not_name_its_owner(case):
     assert "Company 2 made" in question.message.render("en")
     assert "Scene from" in case.project()
     assert "<bdi>Scene from" not in case.read_as(2)
+
+
+@pytest.mark.integration
+def test_follow_up_repeats_an_exhibit_whose_title_the_first_letter_named(case):
+    case.list_works(1, "Bloom")
+    case.add_sentence("One example is “Bloom”.")
+    case.add_exhibit("Scene from “Bloom”", work="Bloom")
+    case.vote()
+    case.issue(keep=list_targets(case))
+    case.add_exhibit("Poster of “Bloom”")
+    case.draft_follow_up("Please reply.")
+    case.scenario.publish(change=lambda _code, text: text.replace("“Bloom”", "enough"))
+    case.vote()
+    assert "An exhibit may mention" not in case.read_as(1)
+    assert case.list_questions() == []
+    public = case.issue().editions[-1].projection
+    assert ("Bloom" in str(public["sections"]), "Scene from" in str(public)) == (False, True)
+    assert db.read(list_texts_to_check, case.staff, campaign_id=case.scenario.campaign_id) == []
+
+
+@pytest.mark.integration
+def test_follow_up_repeats_a_printed_exhibit_until_it_is_narrowed_or_withdrawn(case):
+    titles = ["Report by Company 0", "Report by Company 1", "Survey of Company 1"]
+    for title in titles:
+        case.add_exhibit(title)
+    case.vote()
+    issue = case.issue(keep=list_targets(case)[:1])
+    case.draft_follow_up("Please reply.")
+    case.open("1")
+    case.scenario.sign(2)
+    assert [title in case.project() for title in titles] == [True, True, False]
+    case.scenario.sign(0, consents=HIDDEN)
+    assert [title in case.project() for title in titles] == [False, True, False]
+    db.run(withdraw_issue, case.staff, issue_id=issue.id, reason="Sent in error")
+    assert "Report by" not in case.project()
 
 
 def test_signer_details_are_omitted_unless_kept(case, monkeypatch):

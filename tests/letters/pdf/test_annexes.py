@@ -66,6 +66,16 @@ def test_exhibit_shows_how_it_was_obtained():
     assert all(block.keep for block in blocks[:-1])
 
 
+@pytest.mark.parametrize(("layout", "expected"), [(8, "Rain"), (9, "Rain (Annex B, Nos. 1, 2)")])
+def test_exhibit_cites_every_row_of_its_work(layout, expected):
+    works = [schema.ScheduledWork((one.member_id,), "Rain", {}, "tv") for one in (FIRST, SECOND)]
+    rows = read_schedule(schema.build_schedule_csv(works, (FIRST, SECOND)))
+    blocks = lay_out(
+        lambda letter, _: layout_exhibits(letter, rows), build_record(work="Rain"), layout=layout
+    )
+    assert expected in [block.text for block in blocks if isinstance(block, TextBlock)]
+
+
 def test_public_edition_has_only_the_number_of_an_addressee_only_exhibit():
     hidden = replace(SECOND, consent=schema.Consent.addressee)
     record = build_record((FIRST, hidden), addressee_only=True, number=2, prompt=f"by {hidden.names['en']}")

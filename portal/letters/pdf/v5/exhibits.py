@@ -41,6 +41,7 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "captured": {"en": "Captured", "ja": "取得日時"},
     "sha256": {"en": "SHA-256 hash value", "ja": "ハッシュ値"},
     "listed": {"en": "Annex {annex}, No. {number}", "ja": "別紙{annex}・番号{number}"},
+    "listed_several": {"en": "Annex {annex}, Nos. {number}", "ja": "別紙{annex}・番号{number}"},
 }
 _IMAGE_BOX: Final = (280.0, 118.0)
 """Maximum size of an image in points, so that two bilingual exhibits fit on a page."""
@@ -60,24 +61,24 @@ def layout_exhibits(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     if any("sha256" in exhibit for exhibit in exhibits):
         for language in letter.label_languages:
             yield build_small_text(_LABELS["intro"][language], language, size=9, after=2, keep=True)
-    works_by_title = _find_listed_works(exhibits, works)
+    works_by_title = _find_listed_works(exhibits, works, letter.layout)
     for exhibit in exhibits:
-        yield from _layout_exhibit(letter, exhibit, works_by_title.get(exhibit.get("work") or ""))
+        yield from _layout_exhibit(letter, exhibit, works_by_title.get(exhibit.get("work") or "", []))
 
 
 def _find_listed_works(
-    exhibits: Sequence[Mapping[str, Any]], works: Sequence[ScheduleRow]
-) -> dict[str, ScheduleRow]:
-    """Return the row of each work that an exhibit names, if exactly one row has that title."""
+    exhibits: Sequence[Mapping[str, Any]], works: Sequence[ScheduleRow], layout: int
+) -> dict[str, list[ScheduleRow]]:
+    """Return the rows with each title that an exhibit names. Before layout 9, there must be exactly one."""
     matches: dict[str, list[ScheduleRow]] = {item["work"]: [] for item in exhibits if item.get("work")}
     for work in works if matches else ():
         for title in matches.keys() & {work.title, work.title_ja, work.title_en}:
             matches[title].append(work)
-    return {title: rows[0] for title, rows in matches.items() if len(rows) == 1}
+    return {title: rows for title, rows in matches.items() if len(rows) == 1 or layout >= 9}
 
 
 def _layout_exhibit(
-    letter: LayoutContext, exhibit: Mapping[str, Any], work: ScheduleRow | None
+    letter: LayoutContext, exhibit: Mapping[str, Any], rows: Sequence[ScheduleRow]
 ) -> Iterator[FlowBlock]:
     """Yield one exhibit. Its blocks stay on one page unless they are taller than a page."""
     number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
@@ -99,7 +100,7 @@ def _layout_exhibit(
             _LABELS["not_public"][language], language, size=_FONT_SIZE, after=1.0, keep=True
         )
     details = {
-        "work": _describe_work(letter, work) if work else exhibit.get("work"),
+        "work": _describe_work(letter, exhibit["work"], rows) if rows else exhibit.get("work"),
         "product_version": exhibit.get("product_version"),
         "prompt": exhibit.get("prompt"),
         "url": exhibit.get("url"),
@@ -135,11 +136,14 @@ def _join_label(letter: LayoutContext, key: str, **values: object) -> str:
     return " / ".join(text.format(**values) for text in dict.fromkeys(texts))
 
 
-def _describe_work(letter: LayoutContext, work: ScheduleRow) -> str:
-    """Return the work's titles and its place in the schedule."""
+def _describe_work(letter: LayoutContext, title: str, rows: Sequence[ScheduleRow]) -> str:
+    """Return the work's titles and its places in the schedule. Several *rows* may share only the *title*."""
+    work, *others = rows
     translated = (work.title_ja if language == "ja" else work.title_en for language in letter.languages)
-    titles = " / ".join(dict.fromkeys(filter(None, (work.title, *translated))))
-    citation = _join_label(letter, "listed", annex=get_annex_letters(letter).schedule, number=work.number)
+    titles = title if others else " / ".join(dict.fromkeys(filter(None, (work.title, *translated))))
+    numbers = ", ".join(str(row.number) for row in rows)
+    key = "listed_several" if others else "listed"
+    citation = _join_label(letter, key, annex=get_annex_letters(letter).schedule, number=numbers)
     return f"{titles}（{citation}）" if letter.main_language == "ja" else f"{titles} ({citation})"
 
 
