@@ -15,6 +15,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import list_strings
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.i18n.messages import msg, msg_plural
@@ -34,6 +35,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.merged_entries import is_on_roll
+from portal.signoffs.disclosure.passages import EXHIBIT_FIELDS
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.supporters import list_supporters
 from portal.tasks import service as tasks
@@ -139,7 +141,17 @@ def _collect_staff_files(
     paths: dict[str, Fetch] = {"association/record.full.json": partial(archive.dump_json, record)}
     paths["association/certificate.pdf"] = partial(_render_certificate, house, record)
     paths |= _collect_receipts(session, act, issue, house)
+    for exhibit in record["exhibits"]:
+        if exhibit not in issue.editions[0].projection["exhibits"]:
+            path = f"association/exhibits/exhibit-{exhibit['number']:03d}.description.txt"
+            paths[path] = partial(_describe_exhibit, exhibit)
     return paths | _collect_exhibits(session, act, issue, house, "association/exhibits", is_public=False)
+
+
+def _describe_exhibit(exhibit: Mapping[str, Any]) -> bytes:
+    """Return the description of an exhibit that the letter omits, as plain text."""
+    fields = (*EXHIBIT_FIELDS, "captured_at", "sha256")
+    return "".join(f"{key}: {text}\n" for key in fields for text in list_strings(exhibit.get(key))).encode()
 
 
 def _collect_member_files(

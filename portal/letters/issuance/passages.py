@@ -176,7 +176,8 @@ class PassageReview:
             is_public_only = all(edition is EditionKind.public for edition, _found in matches)
             message = msg(
                 "Exhibit %(n)s may refer to %(company)s or its work, so %(editions)s will omit its "
-                "image and its whole description, including: “%(passage)s”",
+                "image and its whole description, including “%(passage)s”. Members who saw the draft "
+                "may notice the omission and infer that the company took part.",
                 n=number,
                 company=self._name_owners(mention),
                 editions=_EDITION_LABELS[EditionKind.public] if is_public_only else msg("both editions"),

@@ -40,7 +40,7 @@ from portal.signoffs.disclosure.promises import list_promised_ids, uses_frozen_s
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
-from portal.signoffs.rounds.frame import list_enclosed_exhibits, redact_frame
+from portal.signoffs.rounds.frame import list_enclosed_exhibits
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.schedule.snapshots import build_round_schedule, get_signed_submissions
 from portal.works import service as works
@@ -94,9 +94,10 @@ def get_mention_notice(
     """
     if line.is_supporter:
         return MentionNotice()
+    staff_exhibits = [exhibit for exhibit in list_enclosed_exhibits(view.frame) if "salt" not in exhibit]
 
     def search_with(matcher: Matcher) -> tuple[list[Mention], list[Mention]]:
-        exhibits = iter_exhibit_mentions(matcher, redact_frame(view.frame)["exhibits"])
+        exhibits = iter_exhibit_mentions(matcher, staff_exhibits)
         return _search_text(session, view, matcher), [mention for *_place, mention in exhibits]
 
     def list_prefixes() -> set[str]:
@@ -120,7 +121,7 @@ def get_mention_notice(
         )
         return _find(index, list_letter_texts(letter)), [
             mention
-            for exhibit in list_enclosed_exhibits(redact_frame(view.frame))
+            for exhibit in staff_exhibits
             for field in EXHIBIT_FIELDS
             for mention in _find(exhibit_index, exhibit.get(field), is_title=field == "work")
         ]

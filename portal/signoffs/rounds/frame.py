@@ -21,7 +21,9 @@ A frame is JSON, with texts keyed by language:
 - ``order``: the signatory order rule.
 - ``exhibits``: number, title, url, captured_at (RFC 3339), sha256, note, and any ``picture``,
   ``prompt``, ``product_version``, ``work`` and ``addressee_only`` (only if true). One that a member
-  offered has a ``salt``, and signers do not see its description (`redact_frame`).
+  offered has a ``salt``, and signers do not see its description.
+- ``exhibit_salt``: keeps all descriptions out of receipts (`redact_frame`). Absent without exhibits, and
+  before version 0.6.
 - ``paper``: ``letter`` if the brief or the association uses US Letter, otherwise absent.
 - ``translation`` and ``coalition`` (see `resolve_letter_coalition`), if the brief has them.
 
@@ -58,6 +60,7 @@ from portal.signoffs import consents
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import Decision, DeferredSignoff, RollEntry, Round, Signoff, Visibility
 from portal.signoffs.rounds import coalition
+from portal.signoffs.rounds.case_queries import list_frames
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from portal.signoffs.schedule.marks import describe_current_list
 
@@ -109,7 +112,8 @@ def build_frame(
     if parent := letter.supplements:
         original = session.get_one(Round, parent.round_id).frame
         copied = {key: original[key] for key in original if key not in {"coalition", "assurance", "issuers"}}
-        copied |= _choose_supplement_layout(session, parent.reference)
+        salt = _choose_exhibit_salt(session, letter.campaign_id) if original["exhibits"] else {}
+        copied |= _find_deferred_format(session, parent.reference, {"layout": layouts.CURRENT, **salt})
         return {**copied, **assurance, "supplements": {"reference": parent.reference, "date": parent.date}}
     lines = tuple(lines)
     resolved = resolve_letter_coalition(session, letter, lines)
@@ -126,6 +130,7 @@ def build_frame(
     options = replace(
         campaign.letter_options, recipient_language="" if language == letter.prevails else language
     )
+    exhibits = [_describe_exhibit(exhibit) for exhibit in evidence.load_exhibits(session, letter.campaign_id)]
     return {
         "format": FORMAT,
         "layout": layouts.CURRENT,
@@ -140,16 +145,24 @@ def build_frame(
         **({"issuers": issuers} if issuers else {}),
         **({"published_list": cited_list} if cited_list else {}),
         "order": str(campaign.order_rule),
-        "exhibits": [
-            _describe_exhibit(exhibit) for exhibit in evidence.load_exhibits(session, letter.campaign_id)
-        ],
+        "exhibits": exhibits,
+        **(_choose_exhibit_salt(session, letter.campaign_id) if exhibits else {}),
         # The salt prevents guessing the featured works from the digest in `redact_frame`.
         **({} if resolved is None else {"coalition": {**resolved.wanted, "salt": secrets.token_hex(16)}}),
     }
 
 
-def _choose_supplement_layout(session: Session, reference: str) -> dict[str, int]:
-    """Return the current ``layout``, unless deferred signatures wait: they carry over only to their own."""
+def _choose_exhibit_salt(session: Session, campaign_id: str) -> dict[str, str]:
+    """Reuse the case's salt, so that sending an unchanged letter again lapses no request to sign."""
+    salts = (frame["exhibit_salt"] for frame in list_frames(session, campaign_id) if "exhibit_salt" in frame)
+    return {"exhibit_salt": next(salts, secrets.token_hex(16))}
+
+
+def _find_deferred_format(session: Session, reference: str, default: dict[str, Any]) -> dict[str, Any]:
+    """Return the ``layout`` and ``exhibit_salt`` under which deferred signatures wait, or else *default*.
+
+    Those signatures carry over only to an identical frame.
+    """
     is_settled = sa.exists().where(
         Signoff.member_id == DeferredSignoff.member_id,
         (Signoff.id == DeferredSignoff.copy_id)
@@ -159,8 +172,8 @@ def _choose_supplement_layout(session: Session, reference: str) -> dict[str, int
     query = sa.select(Round.frame).where(Round.id.in_(waiting)).order_by(Round.opened_at.desc())
     for earlier in session.scalars(query).all():
         if earlier["supplements"]["reference"] == reference:
-            return {"layout": earlier["layout"]} if "layout" in earlier else {}
-    return {"layout": layouts.CURRENT}
+            return {key: earlier[key] for key in ("layout", "exhibit_salt") if key in earlier}
+    return default
 
 
 def describe_association(session: Session) -> dict[str, Any]:
@@ -296,10 +309,13 @@ def redact_frame(frame: Mapping[str, Any]) -> dict[str, Any]:
     """Return the frame for a signer's receipt, with ``coalition`` replaced by its digest.
 
     Members are competitors and must not learn which of each other's works are featured. For the same reason,
-    a digest replaces the description of an exhibit that a member offered.
+    a digest replaces each exhibit's description, which may be hidden now or later. A frame that has no
+    ``exhibit_salt`` was signed with the descriptions of staff's exhibits, so those must stay.
     """
     if exhibits := frame.get("exhibits"):
-        frame = {**frame, "exhibits": [_redact_exhibit(exhibit) for exhibit in exhibits]}
+        frame = dict(frame)
+        salt = {"salt": frame.pop("exhibit_salt")} if "exhibit_salt" in frame else {}
+        frame["exhibits"] = [_redact_exhibit({**exhibit, **salt}) for exhibit in exhibits]
     config = frame.get("coalition")
     return dict(frame) if config is None else {**frame, "coalition": digest_of(config)}
 
@@ -323,7 +339,8 @@ def restrict_to_supporter(view: RoundView) -> RoundView:
 
     Which exhibits the public edition shows is not known until the letter is issued. Idempotent.
     """
-    frame = {key: value for key, value in view.frame.items() if key not in {"coalition", "published_list"}}
+    hidden = {"coalition", "published_list", "exhibit_salt"}
+    frame = {key: value for key, value in view.frame.items() if key not in hidden}
     frame |= {"exhibits": [], "schedule": False}
     return replace(view, frame=frame, frame_digest=digest_frame(frame), visibility=Visibility.nothing)
 
@@ -337,7 +354,7 @@ def digest_frame_unsalted(frame: Mapping[str, Any]) -> str:
     """Return a deterministic digest of the frame. Unsalted, so show it only to staff."""
     config = frame.get("coalition")
     unsalted = None if config is None else {key: value for key, value in config.items() if key != "salt"}
-    return digest_of({**frame, "coalition": unsalted})
+    return digest_of({key: frame[key] for key in frame if key != "exhibit_salt"} | {"coalition": unsalted})
 
 
 def describe_signatory_order(frame: Mapping[str, Any]) -> LazyMessage:

@@ -106,6 +106,14 @@ def test_exhibit_is_one_question_that_shows_every_passage(case):
         assert (passage in omitted, passage in kept) == (False, True)
 
 
+def test_officer_and_signer_are_told_that_an_omission_may_be_noticed(case):
+    case.add_exhibit("Report by Company 1")
+    case.vote()
+    (question,) = case.list_questions()
+    assert "may notice the omission" in question.message.render("en")
+    assert ["may notice the omission" in case.read_as(n) for n in (0, 1)] == [False, True]
+
+
 def test_exhibit_may_repeat_a_title_in_the_text_but_not_name_its_owner(case):
     case.list_works(2, "Bloom")
     case.add_sentence("One example is “Bloom”.")
