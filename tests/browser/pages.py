@@ -70,8 +70,9 @@ def axe(
 def unfold(page: Page) -> None:
     """Open every ``details`` element, so that its content is checked too."""
     page.evaluate("() => { for (const one of document.querySelectorAll('details')) one.open = true; }")
-    if page.locator("#round-details > p").count():  # Status fetches these when their panel opens.
-        page.locator("#round-details > p").wait_for(state="detached")
+    placeholder = page.locator("#round-details > p > a[href$='#more']")
+    if placeholder.count():  # Status fetches the details when their panel opens.
+        placeholder.wait_for(state="detached")
         unfold(page)
 
 

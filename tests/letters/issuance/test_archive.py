@@ -187,7 +187,7 @@ def test_letter_page_and_bundle_offer_the_archival_copy(site):  # noqa: F811
     db.run(archive._register_copies, scenario.staff, issue_id=issue.id, number=1, copies=copies)
     db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
     html = site.get(scenario.staff, page)
-    assert html.count("Archival copy (PDF)") == 2
+    assert html.count("Archival copy (PDF)") == 1  # The editions are the same.
     client = site.client(scenario.staff)
     assert client.get(f"{page}/public/archival.pdf").data in {archival.data for _, archival, _ in copies}
     assert client.get(f"{page}/public/archival.proof").text.startswith("c2sp.org/tlog-proof@v1")
