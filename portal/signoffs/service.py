@@ -1,4 +1,4 @@
-"""Public interface of the signoffs package: operations, queries and DTOs."""
+"""Re-export the commonly used operations, queries and DTOs of the signoffs package."""
 
 from __future__ import annotations
 
