@@ -27,8 +27,8 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
                 for worker in list_child_pids(master)
             )
     resident, private = sizes
-    note = f"{loads:,} pages and files, {private:.0f} MB private"
-    yield Row(Goal.memory, Attempts([resident], "MB"), None, note=note)
+    yield Row(Goal.memory, Attempts([resident], "MB"), None, note=f"after loading {loads:,} pages and files")
+    yield Row(Goal.memory, Attempts([private], "MB"), None, note="of which private")
 
 
 def _crawl_site(portal: Site, languages: tuple[str, ...], limit: int) -> int:
