@@ -115,3 +115,11 @@ def test_pdf_opens_with_the_approval_sheet_and_the_text_in_the_readers_language(
     sheet, text, *_ = map(strip_whitespace, extract_pdf_pages(render_text_pdf(RECORD, (), details), "-raw"))
     assert "Harbourfees" in sheet
     assert strip_whitespace(RECORD["subject"][language]) in text
+
+
+def test_link_is_told_about_featuring_only_if_a_company_is_featured(app, case):
+    view, reader = case.send(), replace(case.staff, roles=frozenset())
+    for flagships in ([], [{"member": case.members["Acme, Inc."], "works": []}]):
+        view = replace(view, frame={**view.frame, "coalition": {"flagships": flagships}})
+        details = db.read(approval.build_approval_details, reader, view, DateStyle())
+        assert any("as an example" in text for _label, text in details.terms) == bool(flagships)

@@ -295,3 +295,11 @@ def test_submitted_list_does_not_call_works_public_before_the_signer_agrees(app,
     scenario.submit_works(scenario.one, MIST)
     client = client_with_new_seat(app, scenario.one)
     assert "Public if the signer agrees" in client.get(f"/campaigns/{scenario.campaign_id}/works").text
+
+
+def test_unnamed_company_sees_its_works_as_withheld(app, scenario, monkeypatch):
+    scenario.submit_works(scenario.one, MIST)
+    choices = {scenario.one.member_id: {"naming": "unnamed", "listing": "public"}}
+    monkeypatch.setattr("portal.works.views.base.load_choices", lambda *_args: choices)
+    text = client_with_new_seat(app, scenario.one).get(f"/campaigns/{scenario.campaign_id}/works").text
+    assert ("Withheld" in text, "Public if the signer agrees" in text) == (True, False)

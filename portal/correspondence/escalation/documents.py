@@ -183,9 +183,7 @@ def _build_letter_sections(
     signer = msg("(Insert the title and name of the person who signs.)").render(language)
     closing = msg("Yours faithfully,").render(language)
     if language == "ja":
-        head = _build_head(
-            date=day, recipient=f"{recipient}　御中", sender="\n".join([*address, name, signer])
-        )
+        head = _build_head(date=day, recipient=recipient, sender="\n".join([*address, name, signer]))
     else:
         head = _build_head(sender="\n".join([name, *address]), date=day, recipient=recipient)
         closing += f"\n{signer}"

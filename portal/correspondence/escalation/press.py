@@ -54,6 +54,7 @@ def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: b
     else:
         lines = [msg("%(association)s publishes a letter to %(addressee)s: “%(subject)s”", **values)]
     earlier = _list_followed_letters(session, page)
+    lines += build_public_case(page).list_term_notes()
     lines += _state_complaint(session, page, earlier)
     demands = demand_status.extract_demands(mark_demands(session, page.issue.letter_id, page.projection))
     if demands and not page.issue.is_statement:
@@ -69,11 +70,11 @@ def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: b
         if demand.deadline and demand in printed and not page.issue.is_statement:
             lines.append(
                 msg(
-                    "The letter set a deadline of %(day)s.",
+                    "Demand %(n)s is due on %(day)s.",
+                    n=demand.number,
                     day=narrative.format_day(demand.deadline, page.projection),
                 )
             )
-    lines += build_public_case(page).list_term_notes()
     return PressText(
         {
             code: "\n\n".join(filter(None, (line.render(code) for line in lines)))
@@ -100,10 +101,14 @@ def _state_complaint(session: Session, page: PublicLetterPage, earlier: list[Iss
     if first and first.published_at:
         page = letters.get_public_letter(session, first.reference)
     language, values = page.projection["prevails"], build_public_case(page).placeholders
+    without_rebuttal = {
+        code: [section for section in sections if section["id"] != "frame"]
+        for code, sections in page.projection["sections"].items()
+    }
     quotations = list(
         takewhile(
             lambda text: not any(issue.reference in text.render(language) for issue in earlier),
-            quote_complaint(page.projection),
+            quote_complaint({**page.projection, "sections": without_rebuttal}),
         )
     )
     introduction = (

@@ -17,6 +17,7 @@ from portal.core.i18n.messages import LANGUAGES, LazyMessage, get_localized_text
 from portal.core.i18n.salutations import join_names
 from portal.drafting.composition.brief import FORMAT, parse_partial_brief
 from portal.drafting.composition.clauses import Clause
+from portal.drafting.readiness.consistency_checks import detect_country
 from portal.drafting.text.document import LANGUAGE
 
 WizardAnswers = Mapping["WizardStep", Mapping[str, Any]]
@@ -131,6 +132,8 @@ def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple
     demands = list(DEFAULT_DEMANDS)
     if "uk" in known.jurisdictions:  # UK law covers only training that took place there.
         demands.insert(-1, "uk-training-location")
+    is_to_japan = detect_country(known.addressee.get("address") or {}) == "JP"
+    prevails = "ja" if is_to_japan and "ja" in languages else languages[0]
     defaults: dict[WizardStep, dict[str, Any]] = {
         WizardStep.addressee: {
             "delivery": {language: get_localized_text(DEFAULT_DELIVERY, language) for language in languages}
@@ -138,7 +141,7 @@ def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple
         WizardStep.facts: {"facts": [{"basis": "observed"}]},
         WizardStep.law: {"frames": ["opt-out"]},
         WizardStep.demands: {"demands": [{"clause": clause_id} for clause_id in demands]},
-        WizardStep.tone: {"tone": "request", "languages": list(languages), "prevails": languages[0]},
+        WizardStep.tone: {"tone": "request", "languages": list(languages), "prevails": prevails},
     }
     return defaults.get(step, {})
 

@@ -131,6 +131,9 @@ def _describe_featuring(
         isinstance(view, RoundView) and (view.frozen_at or not view.leads_to_letter)
     ):
         return ""
+    # A draft's frame holds only the reader's company, so omitting the note there would tell a link about it.
+    if isinstance(view, RoundView) and not view.frame["coalition"].get("flagships"):
+        return ""
     if member_id is None:
         return msg(
             "To see whether the letter names your company as an example, download this PDF again "

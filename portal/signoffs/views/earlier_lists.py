@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import csv
+import io
 from collections import Counter
 
 from flask import redirect, render_template, request, url_for
@@ -16,6 +18,7 @@ from portal.members import service as members
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.schedule import earlier_lists, listing_limits
+from portal.signoffs.schedule.signing_list import parse_titles
 from portal.signoffs.views.answers import keep_answer
 from portal.signoffs.views.base import bp
 from portal.web import imports
@@ -98,7 +101,7 @@ def reuse_works(letter_id: str) -> ResponseReturnValue:
     methods=("GET", "POST"),
 )
 def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
-    """Offer a company its earlier list, or preview and submit a file that it sent to staff.
+    """Offer a company its earlier list, or preview and submit the file or titles that it sent to staff.
 
     The file waits in temporary storage, because the list's draft and pending upload are the company's own.
     """
@@ -107,6 +110,8 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     db.fetch(campaigns.require_collects_works, campaign_id)
     digest, earlier_id, result = request.form.get("stored", ""), request.form.get("list", ""), None
     with form.catch_errors(PortalError, inline=False):
+        if titles := request.form.get("works_titles", "").strip():
+            digest = current_temp_files().below(_FOLDER).put(_convert_titles(titles))
         if not digest and not earlier_id and form.validate_on_submit():
             digest = current_temp_files().below(_FOLDER).put(form.file.data.read(spreadsheet.MAX_BYTES + 1))
         if digest:
@@ -137,6 +142,15 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
         preview=result and imports.ImportPreview(result.report, WORKS_SCHEMA, result.options.as_choices()),
     )
     return page, form.status_code
+
+
+def _convert_titles(text: str) -> bytes:
+    """Return typed titles as a CSV file, so that they get a file's preview and earlier restrictions."""
+    output = io.StringIO()
+    csv.writer(output, quoting=csv.QUOTE_ALL).writerows(
+        [["Title"], *([row.title] for row in parse_titles(text))]
+    )
+    return output.getvalue().encode("utf-8-sig")
 
 
 def _read_file(form: Form, digest: str) -> spreadsheet.ReadResult:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 from flask import Blueprint, redirect, render_template, request, url_for
@@ -9,6 +10,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.choices import load_choices
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
@@ -56,19 +58,31 @@ def is_for_statement(act: Actor, campaign_id: str) -> bool:
     return db.read(campaigns.get_campaign, act, campaign_id).is_statement
 
 
+def _label_listings(
+    addressee: Mapping[str, Any], consents: Mapping[str, Any]
+) -> Mapping[WorkListing, LazyMessage]:
+    """Label each listing by its effect. A list only sets a limit, which the company's answer can narrow."""
+    labels, chosen = get_listing_labels(addressee), {consents.get("naming"), consents.get("listing")}
+    if chosen & {"unnamed", "withheld"}:
+        return dict.fromkeys(labels, labels[WorkListing.withheld])
+    if "addressee" in chosen:
+        return {**labels, WorkListing.public: labels[WorkListing.addressee]}
+    return (
+        labels if chosen == {"public"} else {**labels, WorkListing.public: msg("Public if the signer agrees")}
+    )
+
+
 def render_page(template: str, act: Actor, campaign_id: str, **values: Any) -> str:
     """Render a works template with the campaign and the shared labels in its context."""
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    shows_own_works = act.member_id and template in {"show", "row_line", "work"}
+    choices = db.fetch(load_choices, campaign_id, [require_member_id(act)]) if shows_own_works else {}
     return render_template(
         f"works/{template}.html",
         campaign=campaign,
         states=STATE_LABELS,
         kinds=KIND_LABELS,
-        # A list only sets a limit, which the company's answer can narrow.
-        listings={
-            **get_listing_labels(campaign.addressee),
-            WorkListing.public: msg("Public if the signer agrees"),
-        },
+        listings=_label_listings(campaign.addressee, choices.get(act.member_id or "", {})),
         columns=COLUMN_LABELS,
         roles=ROLE_LABELS,
         rights=RIGHT_LABELS,

@@ -124,3 +124,11 @@ def test_review_label_states_who_drafted_and_checked_clause(changes, label):
 
 def test_no_clause_file_claims_a_human_check():
     assert not [path for path in FOLDER.glob("*/*.toml") if "verified_" in path.read_text(encoding="utf-8")]
+
+
+@pytest.mark.parametrize(
+    ("address", "language"), [({"ja": ["〒105-0001 東京都港区1-2"]}, "ja"), ({"en": ["Ireland"]}, "en")]
+)
+def test_japanese_prevails_by_default_for_a_recipient_in_japan(address, language):
+    context = WizardContext({}, {"address": address}, (), (), ())
+    assert get_default_answers(WizardStep.tone, context, ("en", "ja"))["prevails"] == language

@@ -461,3 +461,14 @@ def test_typed_titles_are_signed_at_strict_after_a_mistyped_password(site):
     assert get_answer(site) is None
     page.press("Approve and sign")  # The client has a recent step-up.
     assert list_signed_works(site) == {"Sun": "public"}
+
+
+def test_staff_can_type_a_companys_titles(site):
+    start_next_case(site)
+    assert "several columns" in open_staff_page(site).press("Preview", works_titles="Mist\t2014").text
+    open_staff_page(site).press("Preview", works_titles="1. Mist, Again\n2. 月の歌").press("Submit this list")
+    submission = db.fetch(works.get_latest_submission, **scope(site))
+    assert {row.title for row in db.fetch(works.load_submission_rows, submission.id)} == {
+        "Mist, Again",
+        "月の歌",
+    }

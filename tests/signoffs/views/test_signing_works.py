@@ -46,6 +46,7 @@ def test_code_page_lists_the_works_and_signer_can_keep_a_doubted_line(link, sign
     page = link.press("Approve and sign", works_titles=TEXT, **ANSWER)
     assert read_lines(page, "typed-works") == ["Night Ferry", "Day Ferry"]
     assert read_lines(page, "left-out-lines") == ["Films:", "None"]
+    assert "Works to add to your list:" in page.text
     assert page.press("Change answer").value("works_titles").strip() == TEXT
     page = page.press("Confirm and sign", email_code="wrong", keep_line="2")
     assert "has been recorded" in page.enter_code().text
@@ -55,6 +56,7 @@ def test_code_page_lists_the_works_and_signer_can_keep_a_doubted_line(link, sign
 def test_signed_in_signer_is_asked_about_each_new_doubted_line(site, round_id, link, signed_titles):
     page = start_session(link).press("Approve and sign", works_titles=TEXT, **ANSWER)
     assert read_lines(page, "left-out-lines") == ["Films:", "None"]
+    assert "Works to add to your list:" in page.text
     page = page.press("Sign with these details", works_titles="See attached\nSun", keep_line="1")
     assert read_lines(page, "left-out-lines") == ["See attached"]
     assert get_answer(site, round_id) is None
