@@ -37,6 +37,22 @@ class StatusPage:
         letter = self.status.letter
         return letter.title if letter and letter.number > 1 else self.status.campaign.title
 
+    @property
+    def is_unsent(self) -> bool:
+        """Whether the page is about a letter, not a supplement, that has yet to be sent for signature."""
+        letter, is_draft = self.status.letter, self.status.stage in {"draft", "comments"}
+        return bool(letter and is_draft and not self.is_outdated and not letter.supplements)
+
+    @property
+    def listed_todos(self) -> list[todo.TodoItem]:
+        """The items under "To do", without those that the summary of an approved letter covers."""
+        covered = (
+            ("works.show", "works.claims", "drafting.discussion") if self.status.stage == "approved" else ()
+        )
+        return (
+            [] if self.is_outdated else [item for item in self.todos.beside if item.endpoint not in covered]
+        )
+
 
 def get_status_page(session: Session, act: Actor, status: CampaignStatus, today: date) -> StatusPage:
     """Return the page of a letter that is not, or no longer, in a round."""

@@ -20,6 +20,17 @@ COMPONENT_TEMPLATES = (
     "signoffs/parts.html",
     "signoffs/signing.html",
 )
+MAIN_PAGE_TEMPLATES = (
+    "desk/company_table.html",
+    "desk/status*.html",
+    "members/index*.html",
+    "members/parts.html",
+    "members/people.html",
+    "members/show.html",
+    "sending/review.html",
+    "signoffs/countersign*.html",
+    "signoffs/sign.html",
+)
 NOT_IN_STYLEGUIDE = {
     "letter_tabs": "part of the base template of campaign pages",
     "todo_link": "a part of ui.todo_list and ui.letters",
@@ -94,6 +105,13 @@ def test_templates_use_only_component_and_layout_css_classes(empty_app: Flask) -
         if unknown and name not in COMPONENT_TEMPLATES:
             unknown_by_template[name] = sorted(unknown)
     assert unknown_by_template == {}
+
+
+def test_templates_of_the_main_pages_have_no_line_over_200_characters() -> None:
+    for pattern in MAIN_PAGE_TEMPLATES:
+        lines = [line for path in TEMPLATES.glob(pattern) for line in path.read_text("utf-8").splitlines()]
+        assert lines, f"no template matches {pattern}"
+        assert [line for line in lines if len(line) > 200] == [], pattern
 
 
 def filter_chart_classes(names: set[str]) -> set[str]:

@@ -215,7 +215,7 @@ def test_sql_statement_count_does_not_depend_on_number_of_requests(app, desk, si
     count_statements(2)
     assert count_statements(3) == count_statements(size)
     desk.ask(*(f"Club {n}" for n in range(51)))
-    page = desk.status(app, "?requests_page=2&select_requests=all")
+    page = " ".join(desk.status(app, "?requests_page=2&select_requests=all").split())
     assert (page.count('name="request"'), page.count(" checked> <label"), page.count("/signoffs/")) == (
         1,
         1,

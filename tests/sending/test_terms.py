@@ -38,7 +38,7 @@ def test_resent_letter_keeps_its_terms(site, office, rule, omit_terms):  # noqa:
     counts_only = signoffs.Visibility.counts
     db.run(restrict_visibility, office.staff, round_id=list_rounds(office)[0].id, visibility=counts_only)
     page = reopen_review(site)
-    assert "<details open><summary>Advanced" in page
+    assert lxml.html.fromstring(page).xpath("//details[@open]/summary[.='Advanced']")
     omitted = {name: [] for name in [*TERMS, *rule]} if omit_terms else {}
     press(site, page, 303, send="1", note="Stronger.", **omitted)
     second, first = list_rounds(office)

@@ -5,6 +5,7 @@ A round's routes are on the ``signoffs`` blueprint, because their endpoint names
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -24,6 +25,7 @@ from portal.dashboard.views.base import bp
 from portal.dashboard.views.sign_on import load_sign_on_section
 from portal.letters.views.letters import IssueForm
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.views.base import bp as signoffs_bp
 from portal.signoffs.views.base import get_section_headings, get_template_context
 from portal.signoffs.views.countersign import OfficerAction, build_officer_action
@@ -41,6 +43,33 @@ class _CompanyTable:
     rows: tuple[CompanyRow, ...]
     is_open: bool
     export_url: str
+
+    @property
+    def issuer_ids(self) -> Collection[str]:
+        return list_issuer_ids(self.status.round.frame) if self.status.round else self.status.campaign.issuers
+
+    @property
+    def return_url(self) -> str | None:
+        """Where "Change signer" returns to, or None for its default: an open round's unfiltered page."""
+        url = self.listing.current_url
+        return None if self.is_open and "?" not in url else url
+
+    @property
+    def shows_sent_email(self) -> bool:
+        return any(signer.email_state == "sent" for row in self.rows for signer in row.contact.signers[:1])
+
+    def is_reminder(self, row: CompanyRow) -> bool:
+        return self.is_open and row.line.is_missing
+
+    def can_send_link(self, row: CompanyRow) -> bool:
+        if row.has_left and (row.line.is_missing or not row.line.on_roll):
+            return False
+        return bool(row.contact.signers) and (row.contact.signers[0].has_link or self.is_reminder(row))
+
+    def can_record_answer(self, row: CompanyRow) -> bool:
+        late = row.late_round
+        is_open = (late.state == "open" and not late.is_paused) if late else self.is_open
+        return is_open and row.line.is_missing and not row.has_left
 
 
 @route(bp, "/campaigns/<campaign_id>/status", Permission.board_read)
@@ -95,6 +124,7 @@ def _render(
         page=page,
         table=_load_company_table(act, replace(page.status, round=round_)),
         sign_on=load_sign_on_section(act, round_) if round_ and shows_sign_on else None,
+        offers_sign_on_link=round_ and round_.leads_to_letter and shows_sign_on,
         action=action or (build_officer_action(act, round_) if round_ else None),
         issue_form=IssueForm(formdata=None).bind_to(round_.letter_id)
         if round_

@@ -88,6 +88,11 @@ class PendingRequest:
         }
         return [flag for flag, applies in conditions.items() if applies]
 
+    @property
+    def can_be_distinct(self) -> bool:
+        """Whether staff may accept it as a different organisation from the one already listed."""
+        return bool(self.listed_as) and not (self.is_repeat or self.is_outdated)
+
 
 @dataclass(frozen=True)
 class SupporterRow:
@@ -108,6 +113,13 @@ class SupporterRow:
         can_return = not self.round.frozen_at and takes_supporters(self.round.frame)
         has_left = self.supporter.state == "withdrawn" and self.supporter.signoff.round_id != self.round.id
         return self.supporter.state == "signed" or (can_return and not has_left)
+
+    @property
+    def can_be_withdrawn(self) -> bool:
+        """Whether Status offers to withdraw or void the signature, which is not yet in a sealed letter."""
+        signoff = self.supporter.signoff
+        counts = signoff.approves and self.supporter.state != "deferred" and signoff.round_id == self.round.id
+        return counts and self.round.leads_to_letter and not self.round.frozen_at
 
     def as_json(self) -> dict[str, str]:
         """Return the columns of the exports."""

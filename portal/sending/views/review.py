@@ -373,6 +373,14 @@ def _render_review(
             letter_review.letter, letter_review.document, letter_review.frame["addressee"]
         ),
         is_custom=form.threshold.data == CUSTOM_THRESHOLD,
+        opens_advanced=form.threshold.data == CUSTOM_THRESHOLD
+        or form.strict.data
+        or form.has_advanced_terms
+        or form.officers_needed.errors
+        or form.has_letter_options,
+        offers_language=letter_review.frame["addressee"].get("names")
+        and len(letter_review.document.languages) > 1,
+        uncertain=[match for match in letter_review.matches if match.similar],
         is_strict=db.fetch(requests.needs_step_up, campaign_id),
         needs_step_up=_needs_step_up(act, form, letter_review),
         newcomers=db.read(service.list_newcomers, act, review=letter_review),
