@@ -17,9 +17,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns.secrets import list_letter_documents, list_terms
+from portal.campaigns.sharing import is_hidden
 from portal.core.digest import digest_of
 from portal.drafting import service as drafting
 from portal.evidence.offers import list_offered_titles
+from portal.evidence.service import map_exhibit_texts
 from portal.lib.company_names import get_base_key
 from portal.lib.mentions import Term, TermIndex
 from portal.lib.title_keys import fold, list_short_titles
@@ -89,12 +91,17 @@ def get_mention_notice(
 ) -> MentionNotice:
     """Return where the letter mentions the member, a work in *submission_id* or, *with_offers*, its evidence.
 
-    The result does not depend on any other member's answer or list. A supporter gets no notice, which
-    would tell it about the roll and the quorum rule.
+    Exhibits that are hidden from the member are skipped. Nothing else depends on another member's answer or
+    list. A supporter gets no notice, which would tell it about the roll and the quorum rule.
     """
     if line.is_supporter:
         return MentionNotice()
-    staff_exhibits = [exhibit for exhibit in list_enclosed_exhibits(view.frame) if "salt" not in exhibit]
+    staff_exhibits = [
+        exhibit
+        for exhibit in list_enclosed_exhibits(view.frame)
+        if "salt" not in exhibit
+        and not is_hidden(session, view.campaign_id, list(map_exhibit_texts(exhibit)), line.member_id)
+    ]
 
     def search_with(matcher: Matcher) -> tuple[list[Mention], list[Mention]]:
         exhibits = iter_exhibit_mentions(matcher, staff_exhibits)

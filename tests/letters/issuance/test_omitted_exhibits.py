@@ -79,3 +79,13 @@ def test_salt_is_secret_and_changes_neither_the_review_nor_what_supporters_sign(
     assert frame.digest_frame(other.frame) != view.frame_digest
     assert frame.digest_frame_unsalted(other.frame) == frame.digest_frame_unsalted(view.frame)
     assert frame.restrict_to_supporter(other) == frame.restrict_to_supporter(view)
+
+
+@pytest.mark.integration
+def test_signers_notice_does_not_quote_an_exhibit_that_is_hidden_from_it(case):
+    case.add_exhibit("Company 0 comments on “Bloom”")
+    case.vote()
+    case.issue()
+    case.draft_follow_up("Please reply.")
+    case.open("1")
+    assert ["Bloom" in case.read_as(member) for member in (0, 1)] == [False, True]
