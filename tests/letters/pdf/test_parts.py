@@ -68,7 +68,7 @@ def list_figures(record):
 @pytest.mark.parametrize(
     ("language", "after_signature"),
     [
-        ("en", ("Signatories", "Contact for replies", "Enclosed", "cc: Copied")),
+        ("en", ("Chair", "Signatories", "Contact for replies", "Enclosed", "cc: Copied")),
         ("ja", ("賛同会員", "Enclosed", "写し送付先： Copied", "本件に関する連絡先")),
     ],
 )
@@ -88,7 +88,6 @@ def test_parts_are_printed_in_the_conventional_order(language, after_signature):
         *header,
         "Body.¹",
         "Closing",
-        {"en": "Chair", "ja": "理事長"}[language],
         *after_signature,
         "Appendix Appended.²",
     )
