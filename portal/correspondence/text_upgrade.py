@@ -10,7 +10,6 @@ from collections.abc import Collection
 from datetime import UTC, datetime
 from typing import Final
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -19,10 +18,10 @@ from portal.campaigns.service import lock_campaign
 from portal.core.actor import Actor, system_actor
 from portal.correspondence.case_texts import CaseText, list_case_texts
 from portal.correspondence.emails import notify_case_staff
-from portal.letters.models import Edition
 from portal.letters.register import public_text
-from portal.letters.register.case_names import has_removed_name, list_sealed_ids
+from portal.letters.register.case_names import has_removed_name
 from portal.letters.register.queries import get_issue_row
+from portal.letters.service import list_campaign_issues
 
 _UNCHECKED_WORKS: Final = "\0works"
 """Marks a case whose exhibits' works have not been searched as titles."""
@@ -46,10 +45,10 @@ def _hide_missed_exhibits(session: Session, act: Actor, campaign_id: str) -> Non
     """Hide each exhibit whose work may be secret, and email staff. What a person has kept stays shared."""
     lock_campaign(session, campaign_id)
     sharing.unhide(session, campaign_id, _UNCHECKED_WORKS)
-    public = sa.select(Edition.projection).where(
-        Edition.issue_id.in_(list_sealed_ids(session, campaign_id)), Edition.edition == "public"
+    editions = (view for issue in list_campaign_issues(session, campaign_id) for view in issue.editions)
+    printed = sharing.list_strings(
+        [view.projection["exhibits"] for view in editions if view.edition == "public"]
     )
-    printed = sharing.list_strings([projection["exhibits"] for projection in session.scalars(public)])
     missed = [
         text.digest
         for text in list_case_texts(session, campaign_id)
