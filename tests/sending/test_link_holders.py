@@ -37,6 +37,7 @@ from tests.signoffs.requests.helpers import (
 )
 from tests.support.scenarios.link_signer import actor_at
 from tests.support.scenarios.office import LETTER
+from tests.works.claims.conftest import all_public  # noqa: F401 - a fixture
 
 JANE, OMAR, YUI = "jane@acme.example", "omar@acme.example", "yui@aozora.example"
 LINES = f"ACME, Jane Smith, {JANE}\nAozora Ltd, Yui Ono, {YUI}"
@@ -199,13 +200,21 @@ def list_dead_ends(app, client, start):
     return seen, dead
 
 
+def ask_about_shared_works(office):
+    campaign_id = office.letter.campaign_id
+    keys = db.fetch(works.find_askable_claims, campaign_id)
+    db.run(works.ask_claimants, office.staff, campaign_id=campaign_id, keys=keys)
+
+
 @pytest.mark.integration
+@pytest.mark.usefixtures("all_public")
 @pytest.mark.parametrize("reader", [JANE, OMAR])
 def test_works_and_discussion_pages_link_only_to_pages_open_to_code_session(app, office, holders, reader):
     add_comment_and_proposal(office, holders[JANE].act)
     client, home = holders[reader].client, holders[reader].home
     holders[YUI].submit_list("Alpha Voyage")
     submission = holders[OMAR].submit_list("Alpha Voyage")
+    ask_about_shared_works(office)
     seen, dead = list_dead_ends(app, client, [home])
     assert dead == set()
     assert {"signoffs.letter", "works.staff", "works.submission_files", "works.claim"} <= seen
@@ -224,10 +233,12 @@ def test_works_and_discussion_pages_link_only_to_pages_open_to_code_session(app,
     assert {"works.preview", "works.submit", "works.edit_row"} <= seen
 
 
-def test_signer_answers_own_claim_but_cannot_read_another_companys_list(holders):
+@pytest.mark.usefixtures("all_public")
+def test_signer_answers_own_claim_but_cannot_read_another_companys_list(office, holders):
     jane, yui = holders[JANE], holders[YUI]
     jane.submit_list("Alpha Voyage")
     submission = yui.submit_list("Alpha Voyage", "Secret Garden")
+    ask_about_shared_works(office)
     path = f"{jane.home}/members/{submission.member_id}"
     for suffix in ("", f"/submissions/{submission.id}/files", f"/submissions/{submission.id}.csv"):
         assert jane.client.get(path + suffix).status_code == 404
