@@ -34,7 +34,7 @@ def test_public_api_returns_letters_only_after_publication(app: Flask, issued: C
     (letter,) = client.get("/api/v1/letters").json["items"]
     assert (letter["reference"], letter["members"], letter["state"]) == ("ABC-2026-0001", 36, "published")
     detail = client.get("/api/v1/letters/ABC-2026-0001").json
-    assert detail["record"] == PROJECTION
+    assert detail["record"] == {**PROJECTION, "edition": "public"}
     assert list(detail["editions"]) == ["public"]
     assert detail["published_at"] == "2026-12-01T00:00:00Z"
 
