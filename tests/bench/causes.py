@@ -13,7 +13,8 @@ CAUSES = {
     ),
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
-        "writing the file each take between a quarter and two fifths."
+        "writing the file each take between a quarter and two fifths. zlib and HarfBuzz's subsetter "
+        "account for almost a quarter."
     ),
     Goal.long_letter: (
         "Drawing takes half of the time and measuring the rows a third. Faster compression would make the "
