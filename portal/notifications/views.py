@@ -57,6 +57,7 @@ JOB_LABELS: dict[str, LazyMessage] = {
     "signoffs.report_person_rename": msg("Asking staff to verify a signer’s new name"),
     "signoffs.report_list_change": msg("Asking members to confirm a changed works list"),
     "works.tell_of_claims": msg("Notifying members that other members have also claimed their works"),
+    "seal.create": msg("Creating the self-signed seal"),
 }
 MESSAGE_TABLE = TableSpec(
     columns=(
