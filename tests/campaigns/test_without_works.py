@@ -31,8 +31,9 @@ from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.scenario import CONSENTS, build_scenario
 
 FORBIDDEN = re.compile(
-    r".{0,40}(\bworks\b|\ba work\b|schedule|著作物|\bAI\b|copyright).{0,40}", re.IGNORECASE
+    r".{0,40}(\bworks\b|\ba work\b|schedule|(?<!対象)著作物|\bAI\b|copyright).{0,40}", re.IGNORECASE
 )
+"""An exhibit has a "Related work" (対象著作物) in any campaign."""
 RANDOM_TOKEN = re.compile(r"[A-Za-z0-9+/]{42,}=*|[A-Za-z0-9_-]{22,}")
 """A hash, signature or link's secret, which can spell a short word by chance."""
 CAMPAIGN_PAGES = ("campaigns.", "desk.status", "desk.campaign", "desk.export", "desk.figures", "signoffs.", "letters.", "correspondence.", "evidence.", "works.")  # fmt: skip
