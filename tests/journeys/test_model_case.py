@@ -352,7 +352,9 @@ def _check_litigation_file(files: dict[str, bytes]) -> None:
         _assert_account(text, TODAY[language] + OUTCOMES[language])
     assert _list_named(files["answers.ja.txt"].decode()) == list(COMPANIES)
     assert {REPLY.encode(), b"Received"} <= set(files.values())
-    assert sum("/exhibits/" in name for name in files) == 2 * (4 + len(PROMPTS))
+    descriptions = [name for name in files if name.endswith(".description.txt")]
+    assert len(descriptions) == 2  # Both letters omit the unnamed company's exhibit.
+    assert sum("/exhibits/" in name for name in files) == 2 * (4 + len(PROMPTS)) + len(descriptions)
     for company, mandate in zip((NAMED, DISCREET), json.loads(files["mandates.json"]), strict=True):
         assert (mandate["names"]["ja"], mandate["given"]) == (company.name, True)
         assert mandate["at"].startswith("2027-01-24T23:")
