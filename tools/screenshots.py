@@ -10,8 +10,8 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, expect
 
-from portal.config import ROOT
 from portal.rehearsal import demo, scenario
+from portal.rehearsal.example_letters import render_example_letter
 from portal.rehearsal.inputs import EXAMPLE
 from tests.journeys.people import Person, open_user_browser
 from tests.support.servers import RunningPortal, launch_browser, running_portal
@@ -67,8 +67,8 @@ def main() -> None:
         staff.page.reload()
         staff.clicks("Close signing now")
         letter = capture_issue(staff, sign_in_demo_user(browser, portal, demo.OFFICER_EMAIL), folder)
-        capture_first_page(ROOT / "docs/examples/japanese.pdf", "ja")
-        capture_first_page(ROOT / "docs/examples/general.pdf", "en")
+        capture_first_page("japanese", "ja")
+        capture_first_page("general", "en")
         capture_verification(open_user_browser(browser, portal.url), letter)
         _capture_delivery(staff)
         staff.clicks("Works")
@@ -198,10 +198,11 @@ def _capture_members(staff: Person, folder: Path) -> None:
     _capture_small(staff, "members", "Invite all")
 
 
-def capture_first_page(letter: Path, language: str) -> None:
-    """Render the first page of a letter."""
-    command = ["pdftoppm", "-r", "96", "-l", "1", "-png", "-singlefile", str(letter)]
-    image = subprocess.run(command, capture_output=True, check=True).stdout
+def capture_first_page(example: str, language: str) -> None:
+    """Render the first page of an example letter as it would be issued, without the rehearsal stamp."""
+    letter = render_example_letter(example, stamped=False)
+    command = ["pdftoppm", "-r", "96", "-l", "1", "-png", "-singlefile", "-"]
+    image = subprocess.run(command, input=letter, capture_output=True, check=True).stdout
     save_screenshot(f"letter-first-page.{language}", image, colours=32)
 
 

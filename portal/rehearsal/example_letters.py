@@ -53,14 +53,14 @@ def load_example_brief(jurisdiction: str) -> Brief:
     return brief if brief.coalition.flagships else replace(brief, coalition=DEFAULT_COALITION)
 
 
-def render_example_letter(jurisdiction: str) -> bytes:
-    """Return one of `NAMES` as a PDF.
+def render_example_letter(jurisdiction: str, *, stamped: bool = True) -> bytes:
+    """Return one of `NAMES` as a PDF. Omit the rehearsal stamp only for a picture captioned as fictional.
 
     Raises `ValidationError` if the letter cannot be composed.
     """
     projection, schedule = build_example_projection(_build_example(jurisdiction), DAY, SIGNED_AT)
     image_files = images.load_record_images(projection, load_example_images().__getitem__)
-    return render_letter_pdf(projection, schedule, image_files)
+    return render_letter_pdf({**projection, "rehearsal": stamped}, schedule, image_files)
 
 
 def _build_example(name: str) -> ExampleLetter:

@@ -83,3 +83,10 @@ def test_example_letter_is_stamped_on_every_page_and_its_id_depends_on_the_date(
     assert strip_whitespace("including Studio Éclair d'Étoile SAS") in strip_whitespace(text)
     monkeypatch.setattr(example_letters, "DAY", example_letters.DAY.replace(day=19))
     assert read_pdf_identifier(example_letters.render_example_letter("eu")) != read_pdf_identifier(rendered)
+
+
+@pytest.mark.integration
+def test_example_letter_for_a_picture_has_no_stamp():
+    text = extract_pdf_text(example_letters.render_example_letter("general", stamped=False))
+    assert "Paper Kite Store" in text
+    assert "rehearsal" not in text.lower()
