@@ -55,7 +55,7 @@ _SELF_MADE_POLICY: Final = x509.CertificatePolicies(
 _MAX_NAME_LENGTH: Final = 64
 """RFC 5280 appendix A.1 counts characters, but ``cryptography`` counts the bytes of a common name."""
 SELF_MADE_NOTICE: Final = msg(
-    "The seal certificate was not issued by a certificate authority. Use it for testing only."
+    "The seal certificate is self-signed. Letters verify here, but PDF readers call the signer unknown."
 )
 REVOKED: Final = msg(
     "The seal certificate or one of its issuers has been revoked. Install a new certificate."

@@ -243,9 +243,9 @@ def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, i
 
 
 def test_self_signed_seal_is_a_warning_unless_the_installation_is_local(installation):
-    assert "testing only" not in report(installation, Level.warning)
+    assert "is self-signed" not in report(installation, Level.warning)
     public = replace(installation.settings, base_url="https://portal.association.example")
-    assert "testing only" in report(replace(installation, settings=public), Level.warning)
+    assert "is self-signed" in report(replace(installation, settings=public), Level.warning)
 
 
 def test_status_page_marks_settings_as_current_in_the_navigation(client):
