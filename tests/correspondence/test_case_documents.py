@@ -19,6 +19,7 @@ from portal.correspondence.demand_status import Assessment
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.complaint import quote_complaint
+from portal.correspondence.escalation.follow_up import build_follow_up_letter
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.dashboard.status_page import get_round_status_page
@@ -255,7 +256,7 @@ def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued
     text = Document(("en",), "en", {"en": "Fees"}, {"en": sections})
     letter = {**issued.letter.editions[0].projection, **text.as_json(), "delivery": {}}
     case = documents.EscalationCase(letter, issued.get_addenda(), ())
-    assert [block.text for block in documents.build_follow_up_letter(case, LATE).iter_blocks("en")] == [
+    assert [block.text for block in build_follow_up_letter(case, LATE).iter_blocks("en")] == [
         "Without prejudice",
         "Dear Minister,",
         f"We write further to our letter {issued.letter.reference} of 21 November 2026.",
@@ -270,7 +271,7 @@ def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued
 def test_finished_pdf_is_not_quoted_reused_or_cited_by_date(issued):
     letter = {**issued.letter.editions[0].projection, "pdf": {"file": "sha256:0", "size": 1, "pages": 1}}
     case = documents.EscalationCase(letter, issued.get_addenda(), ())
-    follow_up = documents.build_follow_up_letter(case, LATE)
+    follow_up = build_follow_up_letter(case, LATE)
     assert follow_up.pdf is None
     assert f"(verification number {letter['reference']})." in render(follow_up)
     assert f"Letter {letter['reference']} (public edition)" in render(documents.build_regulator_letter(case))
@@ -376,7 +377,7 @@ def test_japanese_follow_up_keeps_the_closing_that_pairs_with_its_salutation(iss
     text = Document(("ja",), "ja", {"ja": "申入書"}, {"ja": build_sections(blocks)})
     letter = {**issued.letter.editions[0].projection, **text.as_json(), "delivery": {}}
     case = documents.EscalationCase(letter, issued.get_addenda(), ())
-    first, *_, last = documents.build_follow_up_letter(case, LATE).iter_blocks("ja")
+    first, *_, last = build_follow_up_letter(case, LATE).iter_blocks("ja")
     assert (first.text, last.text, last.kind) == ("拝啓", "敬具", BlockKind.closing)
 
 
@@ -387,7 +388,7 @@ def test_documents_about_a_us_letter_have_us_dates(issued):
     chronology = db.read(get_chronology, staff, campaign_id=campaign_id, zone="Asia/Tokyo", today=LATE)
     letter = {**issued.letter.editions[0].projection, "presentation": {"spelling": "us"}}
     case = documents.EscalationCase(letter, issued.get_addenda(), chronology.view.demands, chronology, LATE)
-    for document in (documents.build_follow_up_letter(case, LATE), documents.build_regulator_letter(case)):
+    for document in (build_follow_up_letter(case, LATE), documents.build_regulator_letter(case)):
         assert "November 21, 2026" in render(document)
         day_first = set(re.findall(r"\d+ [A-Z][a-z]+ 202[67]", render(document)))
         assert day_first <= {"30 September 2026", "2 October 2026"}  # Quoted from the letter's text.

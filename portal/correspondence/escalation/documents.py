@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
-from itertools import dropwhile, takewhile
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural, multilingual_message
@@ -17,20 +16,17 @@ from portal.core.i18n.salutations import strip_honorific
 from portal.core.i18n.stamps import localize_stamp
 from portal.core.statements import is_statement
 from portal.correspondence.chronology import Chronology
-from portal.correspondence.demand_status import Assessment, DemandStatus
+from portal.correspondence.demand_status import DemandStatus
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.narrative import (
     format_day,
-    is_answer_missing,
     iter_demand_history,
     iter_history,
 )
 from portal.drafting.composition.brief import Brief
-from portal.drafting.composition.formulas import summarize_demands
-from portal.drafting.text.blocks import LIST_KINDS, OPENING_ID, Entry, Heading, build_sections, list_entries
-from portal.drafting.text.document import MAX_SUBJECT, Block, BlockKind, Document, Section, document_from_json
+from portal.drafting.text.blocks import Heading, build_sections
+from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.text.inline import escape_inline, to_plain_text
-from portal.drafting.text.numbering import JAPANESE_FORMULAS
 from portal.letters.record.supporters import count_supporters
 from portal.letters.register.addenda import LetterAddenda, SignatoryStatus
 
@@ -191,12 +187,12 @@ def _build_letter_sections(
     entries = [
         *head,
         Block("", BlockKind.salutation, msg("Dear Sir or Madam,").render(language)),
-        *_build_paragraphs([purpose], language),
+        *build_paragraphs([purpose], language),
         *_iter_part_entries(parts, language),
         Block("", BlockKind.closing, closing),
     ]
     heading = Heading(msg("Enclosures").render(language), id="enclosures")
-    return build_sections(entries) + build_sections([heading, *_build_paragraphs(enclosures, language)])
+    return build_sections(entries) + build_sections([heading, *build_paragraphs(enclosures, language)])
 
 
 _TERMS: Final[Sequence[DocumentPart]] = (
@@ -262,48 +258,6 @@ def build_addressee_notice(case: EscalationCase, gone: Sequence[Text]) -> Docume
     return _build_document(case, msg("Supplement to %(reference)s", **case.placeholders), parts)
 
 
-def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
-    """Build a follow-up that acknowledges the last response and repeats the unmet demands, if any.
-
-    A demand is due on *deadline*, unless it already has a later one. Its exact wording and the earlier
-    letter's reference identify it (`portal.correspondence.case_demands`).
-    """
-    original = document_from_json(case.letter)
-    unmet = [status for status in case.demands if status.assessment is not Assessment.met]
-
-    def iter_entries(language: str) -> Iterator[Entry]:
-        sections = original.sections[language]
-        yield from _iter_reused_opening(case, original, language)
-        yield from _build_paragraphs(_iter_introduction(case, deadline), language)
-        yield from list_entries(section for section in sections if section.id == "standing")
-        if case.demands:
-            yield Heading(msg("Status of our earlier demands").render(language), id="earlier")
-            for status in case.demands:
-                yield from _build_paragraphs([_join(_iter_recap(case, status, unmet))], language)
-            yield Heading(msg("Outstanding demands").render(language), id="demands")
-        for number, status in enumerate(unmet, start=1):
-            text, items = _find_wording(case, status, language)
-            due = max(deadline, status.current_deadline or status.demand.deadline or deadline)
-            yield Block("", BlockKind.demand, text, number, due)
-            yield from items
-        ending = list_entries(section for section in sections if section.id in {"talks", "rights", "about"})
-        yield from ending
-        blocks = list(original.iter_blocks(language))
-        # In a letter with particulars (記), the closing that pairs with the salutation is in the body.
-        paired = next((b.text for b in blocks if b.text in JAPANESE_FORMULAS - {"記", "以上"}), None)
-        for block in blocks:
-            if block.kind is BlockKind.closing and block not in ending:
-                yield replace(block, id="", text=paired or block.text)
-
-    title = msg("Follow-up: %(subject)s", **(case.letters or [case])[0].placeholders)
-    return replace(
-        original,
-        subject={language: title.render(language)[:MAX_SUBJECT] for language in original.languages},
-        sections={language: build_sections(iter_entries(language)) for language in original.languages},
-        pdf=None,
-    )
-
-
 def render_document_text(document: Document, language: str) -> str:
     """Render a document in *language*, or else its prevailing one, as text with one paragraph per line."""
     language = language if language in document.languages else document.prevails
@@ -312,104 +266,6 @@ def render_document_text(document: Document, language: str) -> str:
         for section in document.sections[language]
     )
     return "\n\n".join([document.subject[language], *parts]) + "\n"
-
-
-# --- The follow-up ---
-
-
-def _iter_reused_opening(case: EscalationCase, original: Document, language: str) -> Iterator[Block]:
-    """Yield the legends and salutation, and the paragraph in which a template letter defines its terms.
-
-    Its summary of the demands is dropped, because some may have been met. So is an earlier follow-up's
-    introduction. In any other letter, the untitled opening may be the whole text.
-    """
-    references = [entry.issue.reference for entry in case.chronology.view.issues] if case.chronology else []
-    summary = summarize_demands(case.brief, language) if case.brief else ""
-    opening = original.sections[language][0]
-    for block in opening.blocks:
-        if block.kind in {BlockKind.legend, BlockKind.reference, BlockKind.salutation}:
-            yield block
-        elif (
-            case.from_template
-            and opening.id == OPENING_ID
-            and block.kind is BlockKind.paragraph
-            and not any(r in block.text for r in references)
-        ):
-            yield replace(block, text=block.text.replace(summary, "").strip())
-        else:
-            return
-
-
-def _iter_introduction(case: EscalationCase, deadline: date) -> Iterator[LazyMessage]:
-    yield (
-        # A finished PDF prints its own date and number, which may differ from the record's.
-        msg(
-            "We write further to our letter “%(subject)s” (verification number %(reference)s).",
-            **case.placeholders,
-        )
-        if "pdf" in case.letter
-        else msg("We write further to our letter %(reference)s of %(day)s.", **case.placeholders)
-    )
-    events = case.chronology.external_events if case.chronology else []
-    responses = [(event.at, event.issue) for event in events if event.kind == "response" and event.issue]
-    if responses:
-        at, issue = responses[-1]
-        yield msg(
-            "Thank you for your response to %(reference)s, which we received on %(day)s.",
-            reference=issue.reference,
-            day=format_day(at.date(), case.letter),
-        )
-    yield (
-        msg("We ask you to address the outstanding demands below by the dates stated.")
-        if case.demands
-        else msg(
-            "We ask you to consider the matters raised in our letter and to reply in writing by %(day)s.",
-            day=format_day(deadline, case.letter),
-        )
-    )
-    if case.demands and not case.from_template:  # A pasted request may have its old date in its text.
-        yield msg("If the wording of a demand mentions an earlier deadline, the later one applies.")
-
-
-def _iter_recap(
-    case: EscalationCase, status: DemandStatus, unmet: Sequence[DemandStatus]
-) -> Iterator[LazyMessage]:
-    """Tell the recipient where a demand stands, in words that stay true while the letter is being signed."""
-    cited = {"n": status.demand.number, "reference": status.reference or case.letter["reference"]}
-    if status not in unmet:
-        yield msg("We acknowledge that you have met demand %(n)s of %(reference)s.", **cited)
-        return
-    if len(status.mentions) > 1:
-        cited = {"n": status.mentions[-1].demand.number, "reference": status.mentions[-1].issue.reference}
-    yield msg(
-        "Demand %(n)s of %(reference)s is repeated below as demand %(number)s.",
-        number=unmet.index(status) + 1,
-        **cited,
-    )
-    if status.assessment is Assessment.partly:
-        yield msg("You have met it in part, and we ask you to address the remainder.")
-    elif status.assessment is Assessment.refused:
-        yield msg("You have declined it, and we ask you to reconsider.")
-    if case.today and status.current_deadline and is_answer_missing(status, case.chronology):
-        yield msg(
-            "We last asked for an answer by %(deadline)s and, as of %(day)s, were still awaiting it.",
-            deadline=format_day(status.current_deadline, case.letter),
-            day=format_day(case.today, case.letter),
-        )
-
-
-def _find_wording(case: EscalationCase, status: DemandStatus, language: str) -> tuple[str, list[Block]]:
-    """Return a demand's latest wording with its markup, and the list items nested in it."""
-    last = status.mentions[-1] if status.mentions else None
-    source = document_from_json(last.issue.editions[0].projection if last else case.letter)
-    text = get_localized_text((last or status).demand.text, language)
-    blocks = dropwhile(
-        lambda block: block.kind not in LIST_KINDS or to_plain_text(block.text) != text,
-        source.iter_blocks(language) if language in source.languages else (),
-    )
-    found = next(blocks, Block("", BlockKind.demand, escape_inline(text)))
-    items = takewhile(lambda block: block.level > found.level, blocks)
-    return found.text, [replace(item, id="") for item in items]
 
 
 # --- Sections ---
@@ -430,7 +286,7 @@ def _build_complaint_part(case: EscalationCase, *, in_full: bool = False) -> Doc
         "Our letter of %(day)s to %(addressee)s, “%(subject)s”, set out the matter as follows.",
         **first.placeholders,
     )
-    introduction = _join([introduction, *first.list_term_notes()])
+    introduction = join_sentences([introduction, *first.list_term_notes()])
     quotations = quote_complaint(first.letter, in_full=in_full)
     return msg("Our complaint"), [introduction, *quotations] if quotations else []
 
@@ -442,7 +298,7 @@ def _build_product_part(case: EscalationCase) -> DocumentPart:
 
 
 def _build_background(case: EscalationCase) -> list[DocumentPart]:
-    summaries = [_join(_build_summary_part(letter)[1]) for letter in case.letters or [case]]
+    summaries = [join_sentences(_build_summary_part(letter)[1]) for letter in case.letters or [case]]
     events = iter_history(case.chronology, exchanges_only=True, record=case.letter)
     return [
         _build_product_part(case),
@@ -510,7 +366,7 @@ def _build_outcome_part(case: EscalationCase) -> DocumentPart:
     for status in case.demands:
         cited = replace(status, reference=status.reference or case.letter["reference"])
         wording, *history = iter_demand_history(cited, case.chronology, case.today, case.letter)
-        paragraphs += [wording, _join(history)]
+        paragraphs += [wording, join_sentences(history)]
     note = msg(
         "The demands are quoted as we put them to %(addressee)s and use the terms of our letter. The "
         "outcomes are our own assessment.",
@@ -519,7 +375,7 @@ def _build_outcome_part(case: EscalationCase) -> DocumentPart:
     return msg("Demands and outcomes"), [note, *paragraphs] if paragraphs else []
 
 
-def _join(sentences: Iterable[LazyMessage]) -> LazyMessage:
+def join_sentences(sentences: Iterable[LazyMessage]) -> LazyMessage:
     """Join sentences into a paragraph. Japanese puts no space between them."""
     parts = list(sentences)
     return multilingual_message(
@@ -527,7 +383,7 @@ def _join(sentences: Iterable[LazyMessage]) -> LazyMessage:
     )
 
 
-def _build_paragraphs(paragraphs: Iterable[LazyMessage], language: str) -> list[Block]:
+def build_paragraphs(paragraphs: Iterable[LazyMessage], language: str) -> list[Block]:
     return [Block("", BlockKind.paragraph, escape_inline(text.render(language))) for text in paragraphs]
 
 
@@ -535,7 +391,7 @@ def _iter_part_entries(parts: Sequence[DocumentPart], language: str) -> Iterator
     for heading, paragraphs in parts:
         if paragraphs:
             yield Heading(heading.render(language))
-            yield from _build_paragraphs(paragraphs, language)
+            yield from build_paragraphs(paragraphs, language)
 
 
 def _build_document(case: EscalationCase, title: LazyMessage, parts: Sequence[DocumentPart]) -> Document:

@@ -18,6 +18,7 @@ from portal.correspondence import service
 from portal.correspondence.chronology import get_chronology
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.escalation import documents, mandates
+from portal.correspondence.escalation.follow_up import build_follow_up_letter
 from portal.correspondence.escalation.suggestions import EscalationStep
 from portal.drafting import follow_ups
 from portal.drafting.composition.brief import brief_from_json
@@ -83,7 +84,7 @@ def start_follow_up_letter(
     if deadline <= today:
         raise ValidationError([FieldError("deadline", msg("Enter a date in the future."))])
     return follow_ups.create_follow_up_letter(
-        session, act, letter_id=issue.letter_id, text=documents.build_follow_up_letter(case, deadline)
+        session, act, letter_id=issue.letter_id, text=build_follow_up_letter(case, deadline)
     )
 
 

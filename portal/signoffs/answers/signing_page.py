@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import datetime
 from typing import Any
 
 import sqlalchemy as sa
@@ -14,9 +13,7 @@ from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, get_localized_text
 from portal.core.permissions import POLICY, Permission, Role
-from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
-from portal.drafting.text import redline
 from portal.drafting.text.document import Document
 from portal.members import service as members
 from portal.members.names import describe_list_position, is_sortable
@@ -39,16 +36,19 @@ from portal.signoffs.answers.preparation import (
     get_latest_prepared_answer,
     requires_two_people,
 )
+from portal.signoffs.answers.unseen_changes import (
+    UnseenChanges,
+    get_changes_since_last_round,
+    get_unseen_changes,
+)
 from portal.signoffs.disclosure.notices import MentionNotice, get_mention_notice
 from portal.signoffs.dto import RollLine, RoundView
-from portal.signoffs.models import RollEntry, Round
+from portal.signoffs.models import RollEntry
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.case import find_signed_supplement, get_case_stages
-from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
-from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.frame import (
     CHANGE_MESSAGES,
     get_assurance,
@@ -334,24 +334,6 @@ def _joined_by_signing(session: Session, view: RoundView, line: RollLine) -> boo
 
 
 @dataclass(frozen=True)
-class UnseenChanges:
-    """The changes since revision ``number``, by language, and the ``notes`` that give their reasons.
-
-    That revision is the last one that the member approved (``was_approved``), or else the last one that the
-    user read (at ``read_at``), or else the last one that the member was asked to sign or to comment
-    on (``was_draft``).
-    """
-
-    number: int
-    revision_id: str
-    read_at: datetime | None
-    changes: Mapping[str, Sequence[redline.RedlineGroup]]
-    notes: tuple[str, ...] = ()
-    was_approved: bool = False
-    was_draft: bool = False
-
-
-@dataclass(frozen=True)
 class Colleagues:
     """Names of the member's signatories and managers, excluding the current user.
 
@@ -402,7 +384,7 @@ def build_signoff_page_context(
     by_another = prepared is not None and prepared.person_id != act.person_id
     may_sign = act.may(Permission.signoff_place)
     return SignoffPageContext(
-        since=_get_unseen_changes(session, act, view, member_id, signed),
+        since=get_unseen_changes(session, act, view, member_id, signed),
         prepared=prepared,
         two_people=needs_two_people,
         places=may_sign and (by_another or not needs_two_people),
@@ -410,66 +392,6 @@ def build_signoff_page_context(
         colleagues=_list_colleagues(session, act, member_id),
         last_consents=get_earlier_consents(session, view, member_id),
     )
-
-
-def get_changes_since_last_round(session: Session, view: RoundView, member_id: str) -> UnseenChanges | None:
-    """Return the changes since the member was last asked to sign or to comment, whatever it answered.
-
-    This is for personal links, which must not reveal the member's answers. The caller must check access.
-    """
-    earlier_id = view.number > 1 and session.scalar(
-        sa.select(Round.revision_id)
-        .join(RollEntry, RollEntry.round_id == Round.id)
-        .where(
-            Round.letter_id == view.letter_id, Round.number < view.number, RollEntry.member_id == member_id
-        )
-        .order_by(Round.number.desc())
-        .limit(1)
-    )
-    if earlier_id or view.revision_number == 1:
-        return _compare_revisions(session, view, earlier_id or view.opened_revision_id)
-    drafts = select_current(view.letter_id, [member_id]).with_only_columns(SignatureRequest.draft_id)
-    draft_id = session.scalar(drafts.where(~SignatureRequest.for_works))
-    changes = _compare_revisions(session, view, draft_id or view.opened_revision_id)
-    return changes and replace(changes, was_draft=draft_id not in {None, view.opened_revision_id})
-
-
-def _get_unseen_changes(
-    session: Session, act: Actor, view: RoundView, member_id: str, approved_id: str | None
-) -> UnseenChanges | None:
-    if approved_id is not None:
-        return _compare_revisions(session, view, approved_id, was_approved=True)
-    if (
-        read := read_confirmations.get_last_read_revision(session, act, letter_id=view.letter_id)
-    ) is not None:
-        return _compare_revisions(session, view, read[0], read_at=read[1])
-    return get_changes_since_last_round(session, view, member_id)
-
-
-def _compare_revisions(
-    session: Session,
-    view: RoundView,
-    base_id: str,
-    *,
-    read_at: datetime | None = None,
-    was_approved: bool = False,
-) -> UnseenChanges | None:
-    if base_id == view.revision_id:
-        return None
-    old, new = drafting.load_revision(session, base_id), drafting.load_revision(session, view.revision_id)
-    if old.number > new.number:
-        return None
-    changes = {
-        code: redline.group_redline_rows(redline.compare_documents(old.document, new.document, code))
-        for code in new.document.languages
-    }
-    revisions = reversed(drafting.load_letter(session, view.letter_id).revisions)
-    notes = tuple(
-        revision.note
-        for revision in revisions
-        if old.number < revision.number <= new.number and revision.note
-    )
-    return UnseenChanges(old.number, old.id, read_at, changes, notes, was_approved)
 
 
 def _list_colleagues(session: Session, act: Actor, member_id: str) -> Colleagues:

@@ -20,7 +20,7 @@ from portal.letters.pdf.page_template import (
 )
 from portal.letters.pdf.v5.conventions import format_date, format_person_name
 from portal.letters.pdf.v5.letter_text import LetterText
-from portal.letters.pdf.v5.signatories import list_rows
+from portal.letters.pdf.v5.signatory_rows import list_rows
 from portal.letters.pdf.v5.signature import MAX_REPRESENTATIVES, SEAL_SIZE, draw_seal
 from portal.lib.pdf.canvas import GREY, PdfCanvas, get_serif_family
 from portal.lib.pdf.interpreters import sum_lengths

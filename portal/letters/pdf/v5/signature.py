@@ -10,7 +10,7 @@ from typing import Any, Final
 from portal.letters.pdf.labels import label
 from portal.letters.pdf.page_template import INK, SIZE, WIDTH, LayoutContext, build_paragraph, fit_image_size
 from portal.letters.pdf.v5.conventions import format_date, format_person_name, to_local_time
-from portal.letters.pdf.v5.signatories import add_location, get_signer_name
+from portal.letters.pdf.v5.signatory_rows import add_location, get_signer_name
 from portal.lib.pdf.canvas import GREY, PdfCanvas, get_sans_family, get_serif_family
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock
 from portal.lib.pdf.rich_text import get_emphasis_family

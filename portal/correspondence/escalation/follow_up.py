@@ -1,0 +1,158 @@
+"""Draft a follow-up letter from the earlier letter and the status of its demands."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from datetime import date
+from itertools import dropwhile, takewhile
+
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.correspondence.demand_status import Assessment, DemandStatus
+from portal.correspondence.escalation.documents import EscalationCase, build_paragraphs, join_sentences
+from portal.correspondence.escalation.narrative import (
+    format_day,
+    is_answer_missing,
+)
+from portal.drafting.composition.formulas import summarize_demands
+from portal.drafting.text.blocks import LIST_KINDS, OPENING_ID, Entry, Heading, build_sections, list_entries
+from portal.drafting.text.document import MAX_SUBJECT, Block, BlockKind, Document, document_from_json
+from portal.drafting.text.inline import escape_inline, to_plain_text
+from portal.drafting.text.numbering import JAPANESE_FORMULAS
+
+
+def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
+    """Build a follow-up that acknowledges the last response and repeats the unmet demands, if any.
+
+    A demand is due on *deadline*, unless it already has a later one. Its exact wording and the earlier
+    letter's reference identify it (`portal.correspondence.case_demands`).
+    """
+    original = document_from_json(case.letter)
+    unmet = [status for status in case.demands if status.assessment is not Assessment.met]
+
+    def iter_entries(language: str) -> Iterator[Entry]:
+        sections = original.sections[language]
+        yield from _iter_reused_opening(case, original, language)
+        yield from build_paragraphs(_iter_introduction(case, deadline), language)
+        yield from list_entries(section for section in sections if section.id == "standing")
+        if case.demands:
+            yield Heading(msg("Status of our earlier demands").render(language), id="earlier")
+            for status in case.demands:
+                yield from build_paragraphs([join_sentences(_iter_recap(case, status, unmet))], language)
+            yield Heading(msg("Outstanding demands").render(language), id="demands")
+        for number, status in enumerate(unmet, start=1):
+            text, items = _find_wording(case, status, language)
+            due = max(deadline, status.current_deadline or status.demand.deadline or deadline)
+            yield Block("", BlockKind.demand, text, number, due)
+            yield from items
+        ending = list_entries(section for section in sections if section.id in {"talks", "rights", "about"})
+        yield from ending
+        blocks = list(original.iter_blocks(language))
+        # In a letter with particulars (記), the closing that pairs with the salutation is in the body.
+        paired = next((b.text for b in blocks if b.text in JAPANESE_FORMULAS - {"記", "以上"}), None)
+        for block in blocks:
+            if block.kind is BlockKind.closing and block not in ending:
+                yield replace(block, id="", text=paired or block.text)
+
+    title = msg("Follow-up: %(subject)s", **(case.letters or [case])[0].placeholders)
+    return replace(
+        original,
+        subject={language: title.render(language)[:MAX_SUBJECT] for language in original.languages},
+        sections={language: build_sections(iter_entries(language)) for language in original.languages},
+        pdf=None,
+    )
+
+
+def _iter_reused_opening(case: EscalationCase, original: Document, language: str) -> Iterator[Block]:
+    """Yield the legends and salutation, and the paragraph in which a template letter defines its terms.
+
+    Its summary of the demands is dropped, because some may have been met. So is an earlier follow-up's
+    introduction. In any other letter, the untitled opening may be the whole text.
+    """
+    references = [entry.issue.reference for entry in case.chronology.view.issues] if case.chronology else []
+    summary = summarize_demands(case.brief, language) if case.brief else ""
+    opening = original.sections[language][0]
+    for block in opening.blocks:
+        if block.kind in {BlockKind.legend, BlockKind.reference, BlockKind.salutation}:
+            yield block
+        elif (
+            case.from_template
+            and opening.id == OPENING_ID
+            and block.kind is BlockKind.paragraph
+            and not any(r in block.text for r in references)
+        ):
+            yield replace(block, text=block.text.replace(summary, "").strip())
+        else:
+            return
+
+
+def _iter_introduction(case: EscalationCase, deadline: date) -> Iterator[LazyMessage]:
+    yield (
+        # A finished PDF prints its own date and number, which may differ from the record's.
+        msg(
+            "We write further to our letter “%(subject)s” (verification number %(reference)s).",
+            **case.placeholders,
+        )
+        if "pdf" in case.letter
+        else msg("We write further to our letter %(reference)s of %(day)s.", **case.placeholders)
+    )
+    events = case.chronology.external_events if case.chronology else []
+    responses = [(event.at, event.issue) for event in events if event.kind == "response" and event.issue]
+    if responses:
+        at, issue = responses[-1]
+        yield msg(
+            "Thank you for your response to %(reference)s, which we received on %(day)s.",
+            reference=issue.reference,
+            day=format_day(at.date(), case.letter),
+        )
+    yield (
+        msg("We ask you to address the outstanding demands below by the dates stated.")
+        if case.demands
+        else msg(
+            "We ask you to consider the matters raised in our letter and to reply in writing by %(day)s.",
+            day=format_day(deadline, case.letter),
+        )
+    )
+    if case.demands and not case.from_template:  # A pasted request may have its old date in its text.
+        yield msg("If the wording of a demand mentions an earlier deadline, the later one applies.")
+
+
+def _iter_recap(
+    case: EscalationCase, status: DemandStatus, unmet: Sequence[DemandStatus]
+) -> Iterator[LazyMessage]:
+    """Tell the recipient where a demand stands, in words that stay true while the letter is being signed."""
+    cited = {"n": status.demand.number, "reference": status.reference or case.letter["reference"]}
+    if status not in unmet:
+        yield msg("We acknowledge that you have met demand %(n)s of %(reference)s.", **cited)
+        return
+    if len(status.mentions) > 1:
+        cited = {"n": status.mentions[-1].demand.number, "reference": status.mentions[-1].issue.reference}
+    yield msg(
+        "Demand %(n)s of %(reference)s is repeated below as demand %(number)s.",
+        number=unmet.index(status) + 1,
+        **cited,
+    )
+    if status.assessment is Assessment.partly:
+        yield msg("You have met it in part, and we ask you to address the remainder.")
+    elif status.assessment is Assessment.refused:
+        yield msg("You have declined it, and we ask you to reconsider.")
+    if case.today and status.current_deadline and is_answer_missing(status, case.chronology):
+        yield msg(
+            "We last asked for an answer by %(deadline)s and, as of %(day)s, were still awaiting it.",
+            deadline=format_day(status.current_deadline, case.letter),
+            day=format_day(case.today, case.letter),
+        )
+
+
+def _find_wording(case: EscalationCase, status: DemandStatus, language: str) -> tuple[str, list[Block]]:
+    """Return a demand's latest wording with its markup, and the list items nested in it."""
+    last = status.mentions[-1] if status.mentions else None
+    source = document_from_json(last.issue.editions[0].projection if last else case.letter)
+    text = get_localized_text((last or status).demand.text, language)
+    blocks = dropwhile(
+        lambda block: block.kind not in LIST_KINDS or to_plain_text(block.text) != text,
+        source.iter_blocks(language) if language in source.languages else (),
+    )
+    found = next(blocks, Block("", BlockKind.demand, escape_inline(text)))
+    items = takewhile(lambda block: block.level > found.level, blocks)
+    return found.text, [replace(item, id="") for item in items]
