@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Self
@@ -15,17 +16,17 @@ from portal.notifications.declarations import EMAILS
 
 
 @dataclass(frozen=True)
-class LinkRecipient(Recipient):
+class LinkRecipient(Recipient, ABC):
     """A recipient who has no seat at the member, and reaches the letter only through a personal link."""
 
     is_copy: bool = field(default=False, kw_only=True)
 
     @classmethod
+    @abstractmethod
     def create_secrets(
         cls, session: Session, act: Actor, readers: Sequence[Self]
     ) -> Mapping[str, Mapping[str, str] | None]:
         """Create a personal link for each reader, and return them by id as the ``secret`` of an email."""
-        raise NotImplementedError
 
 
 @dataclass(frozen=True)
