@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from portal import db
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
-from portal.drafting.readiness.context import CheckResult
+from portal.drafting.readiness.context import CheckResult, Severity
 from portal.letters import service
 from portal.letters.dto import IssueView
 from portal.letters.preflight import publication
@@ -13,6 +15,7 @@ from portal.letters.preflight import service as preflight
 from portal.letters.preflight.contents import LetterContents
 from portal.letters.views.base import bp
 from portal.signoffs.dto import RoundView
+from portal.signoffs.views.countersign import OfficerAction
 from portal.web.context import current_actor
 from portal.web.installation import current_installation
 
@@ -32,6 +35,40 @@ def review_of(view: RoundView) -> tuple[tuple[CheckResult, ...], LetterContents 
         return (), None
     review = db.read(preflight.review_round, act, round_id=view.id, house=current_installation())
     return preflight.to_check_results(review.findings), review.contents
+
+
+@dataclass(frozen=True)
+class _CountersignPanel:
+    """What the countersigning panel on Status shows and offers to the current user."""
+
+    is_complete: bool
+    is_blocked: bool
+    """Whether a finding stops the letter, other than those that the officer can accept on the form."""
+    may_sign: bool
+    may_issue: bool
+    may_send_back: bool
+    has_issuing_form: bool
+    lists_signatures: bool
+
+
+@bp.app_template_global("build_countersign_panel")
+def _build_countersign_panel(
+    view: RoundView, action: OfficerAction | None, findings: tuple[CheckResult, ...], issue_form: object
+) -> _CountersignPanel:
+    countersigning = view.countersigning
+    is_complete = countersigning is not None and countersigning.state == "complete"
+    may_sign = bool(action and not action.has_signed and not action.objection)
+    may_issue = is_complete and bool(issue_form) and current_actor().may(Permission.letter_issue)
+    stops = {finding.code for finding in findings if finding.standing == Severity.stop}
+    return _CountersignPanel(
+        is_complete=is_complete,
+        is_blocked=bool(stops - {"overdue", "passage"}),
+        may_sign=may_sign,
+        may_issue=may_issue,
+        may_send_back=bool(action and countersigning),
+        has_issuing_form=may_issue or bool(may_sign and action and action.issues),
+        lists_signatures=bool(countersigning and countersigning.signatures) or view.officers_needed > 1,
+    )
 
 
 @bp.app_template_global()
