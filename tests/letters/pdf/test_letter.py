@@ -109,11 +109,11 @@ def test_an_unnamed_member_counts_and_appears_nowhere():
 
 
 @pytest.mark.integration
-def test_an_approval_that_staff_recorded_is_printed_as_such(tmp_path):
+def test_an_approval_that_staff_recorded_is_marked_only_before_layout_9(tmp_path):
     record = make_projection(schedule=make_schedule_csv([]))
-    plain = render_letter_pdf(record, make_schedule_csv([]))
     record["signatories"]["named"][2]["recorded"] = True
-    pdf = render_letter_pdf(record, make_schedule_csv([]))
+    plain = render_letter_pdf(record, make_schedule_csv([]))
+    pdf = render_letter_pdf({**record, "layout": 8}, make_schedule_csv([]))
     check_with_qpdf(pdf, tmp_path)
     pdf_text = extract_pdf_text(pdf)
     assert f"{MEMBERS[2][1]} *" in pdf_text

@@ -155,7 +155,7 @@ def _format_heading(letter: LayoutContext, language: str, *, is_listed: bool) ->
 
 def _list_notes(letter: LayoutContext, language: str) -> Iterator[str]:
     named = _list_named(letter)
-    if any(signatory.get("recorded") for signatory in named):
+    if letter.layout < 9 and any(signatory.get("recorded") for signatory in named):
         yield format_label("recorded", language)
     rule = "unsorted" if letter.record["order"].get("unsorted") else letter.record["order"]["rule"]
     # Without Japanese names, a note on the syllabary would only puzzle the reader.

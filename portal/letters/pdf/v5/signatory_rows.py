@@ -203,7 +203,8 @@ def _build_cell(
         lines = wrap_to_width(text, get_serif_family(tag, bold=bold), size, max_width)
         return [_Line(line, tag, size, bold, colour) for line in lines]
 
-    caption = add_location(letter, signatory, name, language) + (" *" if signatory.get("recorded") else "")
+    mark = " *" if letter.layout < 9 and signatory.get("recorded") else ""
+    caption = add_location(letter, signatory, name, language) + mark
     size = _FONT_SIZES[style]
     lines, wordmark = wrap(caption, name_language, size, bold=style == "signers"), []
     if letter.layout >= 7 and len(lines) > 1 and signatory.get("location"):
