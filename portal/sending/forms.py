@@ -120,6 +120,8 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
 
     permission = Permission.invitation_send
     circulated_message = ""
+    entries: MultiDict[str, str]
+    """All submitted or restored values, including those of the rule builder and the numbered requests."""
 
     seen = HiddenField()
     shown = HiddenField()

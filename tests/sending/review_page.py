@@ -1,13 +1,16 @@
 """Reach and submit the Review page."""
 
 import re
+from urllib.parse import urljoin
 
+import lxml.html
 import pytest
 
 from tests.application.html_checks import ValidatingClient
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.voting_site import Site
+from tests.support.signing import read_submission
 
 
 @pytest.fixture
@@ -22,6 +25,13 @@ def press(site, page, status, **fields):
     response = site.client(site.scenario.staff).post(path, data={**read_review_form(page), **fields})
     assert response.status_code == status, response.text[:6000]
     return response.location or response.text
+
+
+def click(client, response, label, **fields):
+    """Press a button as a browser would, and return the final response."""
+    button, *_ = lxml.html.fromstring(response.text).xpath("//main//button[contains(., $label)]", label=label)
+    action, values = read_submission(button)
+    return client.post(urljoin(response.request.path, action), data=values | fields, follow_redirects=True)
 
 
 def open_review(site):

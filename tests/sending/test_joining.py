@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
+from portal.dashboard.people.listing import list_people
 from portal.drafting.imports.reader import import_text
 from portal.letters.issuance import service as issuance
 from portal.members import service as members
@@ -22,9 +23,11 @@ from portal.sending import service as sending
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
 from tests.sending.link_visitor import JANE, Visitor, execute, find_last
+from tests.sending.review_page import click
 from tests.signoffs.requests.helpers import anonymous_actor
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.office import LETTER
+from tests.support.scenarios.voting_site import Site
 
 LINE = f"Acme Inc., Jane Smyth, {JANE}"
 
@@ -83,6 +86,7 @@ def test_only_a_correct_code_from_a_link_counts_as_joining(app, office, acme):
     visitor.enter_code("Confirm and sign")
     status = get_status(office, acme)
     assert (status.main.state, status.other_invitations) == (JoinState.joined, ())
+    assert "Awaiting reply" not in Site(app, office).get(office.staff, f"/members/{acme}")
 
 
 def test_sign_in_code_counts_as_joining(app, office, acme):
@@ -115,7 +119,7 @@ def test_used_invitation_leads_to_your_letters_but_grants_nothing(app, office, a
 def test_signer_who_answers_at_once_gets_five_emails(app, office, acme):
     invite(office, acme)
     view = office.send(LINE)
-    Visitor(app).press("Approve and sign", title="Counsel").enter_code("Confirm and sign")
+    visitor = Visitor(app).sign()
     remind(office)
     if db.read(signoffs.get_round, office.staff, round_id=view.id).state == "open":
         db.run(signoffs.close_round, office.staff, round_id=view.id)
@@ -131,6 +135,11 @@ def test_signer_who_answers_at_once_gets_five_emails(app, office, acme):
         "signoffs/receipt",
         "letters/issued",
     ]
+    (link,) = visitor.open(visitor.link).page.xpath("//a[.='Text only (Word)']/@href")
+    assert visitor.client.get(link).data.startswith(b"PK")
+    staff, word = Site(app, office).client(office.staff), f"/rounds/{view.id}/preview.pdf?as=docx"
+    assert word in staff.get(f"/issues/{issue.id}").text
+    assert staff.get(word).data.startswith(b"PK")
 
 
 def suggest(office, member_id):
@@ -156,3 +165,34 @@ def test_replaced_contact_does_not_become_the_signer_by_joining(office, acme):
     office.send("Acme Inc., Bob Ray, bob@acme.example")
     join(token)
     assert suggest(office, acme).name == "Bob Ray"
+
+
+@pytest.mark.parametrize(("button", "name"), [("Accept name", "Apex Ltd"), ("Dismiss", "Acme, Inc.")])
+def test_deciding_a_name_keeps_the_entries_on_review(app, office, acme, button, name):
+    details = {"name": "Jane Smith", "title": "", "company_names": {"name_en": "Apex Ltd"}}
+    signers = [suggest(office, acme)]
+    db.run(lambda session, _act: drafts.store_signers(session, office.letter.id, signers), office.staff)
+    db.run(join_as_contact, anonymous_actor(), token=invite(office, acme), **details)
+    staff = Site(app, office).client(office.staff)
+    page = click(staff, staff.get(f"/drafts/{office.letter.id}/review"), button, message="Please sign soon")
+    assert db.fetch(members.load_member, acme).names["en"] == name
+    assert "Please sign soon" in page.text
+    assert "Accept name" not in page.text
+    assert "matches the member" not in page.text
+
+
+@pytest.mark.parametrize("is_same_person", [True, False])
+def test_same_name_at_a_new_address_is_corrected_only_if_staff_say_so(app, office, acme, is_same_person):
+    token, view, address = invite(office, acme), office.send(LINE), "j.smyth@acme.example"
+    staff = Site(app, office).client(office.staff)
+    page = staff.get(f"/rounds/{view.id}/signers/{acme}")
+    page = click(staff, page, "Send request", name="jane smyth", email=address)
+    assert [entry.key for entry in db.read(list_people, office.staff, member_id=acme)] == [JANE]
+    click(staff, page, "Correct address and send" if is_same_person else "Send request")
+    assert "Approve and sign" in Visitor(app, address).text
+    member = db.fetch(members.load_member, acme)
+    if is_same_person:
+        assert (member.contact_name, member.contact_title) == ("Jane Smyth", "Counsel")
+    assert member.contact_email == (address if is_same_person else JANE)
+    assert len(db.read(list_people, office.staff, member_id=acme)) == (1 if is_same_person else 2)
+    assert ("Check your details" in app.test_client().get(f"/invitation/{token}").text) is not is_same_person

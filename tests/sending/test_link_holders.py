@@ -12,7 +12,11 @@ from portal import db
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
+from portal.drafting.docx.package import open_docx
+from portal.drafting.docx.reader import read_docx_edits
+from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.imports.reader import import_text
+from portal.drafting.service import load_revision
 from portal.drafting.text.edits import make_rewording
 from portal.drafting.visibility import Audience
 from portal.notifications import delivery, mailer
@@ -27,6 +31,7 @@ from portal.works import service as works
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.small_app import submit
 from tests.drafting.docx.word_editor import read_part
+from tests.sending.link_visitor import Visitor
 from tests.signoffs.requests.helpers import (
     anonymous_actor,
     client_with,
@@ -304,3 +309,17 @@ def test_link_gives_the_word_file_at_once_and_a_named_page_after_the_code(app, o
     assert client.post(form.action, data=values).location == target
     assert client.get(f"{link}?next={target}").location == target
     assert "other.example" not in client.get(f"{link}?next=//other.example").location
+
+
+def test_word_file_for_signing_names_the_sender_and_asks_for_no_edits(app, office):
+    view = office.send()
+    visitor = Visitor(app)
+    data = visitor.client.get(f"{visitor.link}/preview.pdf?as=docx").data
+    text = read_part(data, "word/document.xml").decode()
+    assert view.frame["association"]["names"]["en"] in text
+    assert "Track Changes" not in text
+    document = db.fetch(load_revision, view.revision_id).document
+    original = write_docx(document, DocxMetadata(1, 1, office.staff.at))
+    assert read_docx_edits(open_docx(data), document, 1) == read_docx_edits(open_docx(original), document, 1)
+    pdf = visitor.client.get(f"{visitor.link}/preview.pdf")
+    assert "Draft Harbour fees (1).pdf" in pdf.headers["Content-Disposition"]

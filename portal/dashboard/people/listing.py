@@ -8,14 +8,13 @@ from dataclasses import dataclass
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.digest import digest_of
 from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.dashboard.signers import list_signers
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.member_merge import list_company_ids
-from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.colleagues import CompanyPerson, get_person_entry_id, list_colleagues
 from portal.members.people.service import get_contact
 from portal.sending.privacy import get_contact_entry_id
 from portal.signoffs.requests import history
@@ -76,7 +75,7 @@ def list_people(session: Session, act: Actor, *, member_id: str) -> list[PersonE
     signer_key = next((key for key in signer_keys if key in people), None)
     entries = [
         PersonEntry(
-            id=digest_of([member_id, key])[-32:],
+            id=get_person_entry_id(member_id, person.email),
             person=person,
             is_signer=key == signer_key,
             is_contact=person is contact,

@@ -82,9 +82,15 @@ class DocxBody:
         self._numbering = Numbering()
 
     def add_text(
-        self, document: Document, language: str, *, numbered: bool = False, address: str = ""
+        self,
+        document: Document,
+        language: str,
+        *,
+        numbered: bool = False,
+        address: str = "",
+        sender: str = "",
     ) -> None:
-        """Append *address* and one language of *document*, with paragraph numbers if *numbered*."""
+        """Append *address*, *sender* and one language of *document*, with paragraph numbers if *numbered*."""
         head, sections = split_head(document.sections[language])
         self._numbering = number_text(sections, language) if numbered else Numbering()
         counted_ids = _list_counted_sections(split_at_signature(sections)[0]) if numbered else frozenset()
@@ -93,8 +99,8 @@ class DocxBody:
             self._lists.append(_build_outline_definition(outline_id, self._numbering))
         if (language, ("", "guide")) in self._passages:
             self.root.append(self._paragraph(language, ("", "guide")))
-        if address:
-            self.root.append(self._inside_address(address, language))
+        parties = (address, sender) if language == "ja" else (sender, address)
+        self.root.extend(self._inside_address(text, language) for text in parties if text)
         self.root.extend(self._paragraph(language, (sections[0].id, block.id)) for block in head)
         self.root.append(self._paragraph(language, ("", "")))
         for section in sections:

@@ -16,7 +16,7 @@ from typing import Any, Final
 from lxml import etree
 from lxml.builder import ElementMaker
 
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.drafting.docx.body import LOCALES, DocxBody, build_text_run, build_val_element, set_attributes, w
 from portal.drafting.docx.inside_address import format_inside_address
 from portal.drafting.docx.structure import (
@@ -61,19 +61,26 @@ def write_docx(
     numbered: bool = False,
     images: Mapping[str, bytes] | None = None,
     addressee: Mapping[str, Any] | None = None,
+    sender: Mapping[str, str] | None = None,
+    for_comments: bool = True,
 ) -> bytes:
     """Return the revision as a .docx file, with its languages in sequence, each with its own header.
 
     If *numbered*, sections and paragraphs have the same numbers as in the PDF. *images* must hold the file of
-    each of the document's images, by digest.
+    each of the document's images, by digest. *sender* is the association's name by language.
+    Only a published revision that is *for_comments* starts with the instructions for returning it.
     """
     docx_passages = list_docx_passages(document, about.revision)
-    if not about.revision:
+    if not (about.revision and for_comments):
         docx_passages = tuple(passage for passage in docx_passages if passage.kind is not PassageKind.guide)
     body = DocxBody(docx_passages)
     for number, language in enumerate(document.languages, 1):
         body.add_text(
-            document, language, numbered=numbered, address=format_inside_address(addressee or {}, language)
+            document,
+            language,
+            numbered=numbered,
+            address=format_inside_address(addressee or {}, language),
+            sender=get_localized_text(sender, language) if sender else "",
         )
         body.end_part(number, last=number == len(document.languages))
     headers = {

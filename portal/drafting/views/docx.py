@@ -87,7 +87,12 @@ def word_file(revision_id: str) -> ResponseReturnValue:
 
 
 def send_word_file(
-    letter: LetterView, text: RevisionView | Document, addressee: Mapping[str, Any] | None = None
+    letter: LetterView,
+    text: RevisionView | Document,
+    addressee: Mapping[str, Any] | None = None,
+    *,
+    sender: Mapping[str, str] | None = None,
+    for_comments: bool = True,
 ) -> ResponseReturnValue:
     """Send a revision or an unpublished text, to *addressee* or the current one. The caller checks access."""
     if isinstance(text, RevisionView):
@@ -103,6 +108,8 @@ def send_word_file(
         numbered=is_letter_numbered(letter.id),
         images={body_image.file: files.get(body_image.file) for body_image in body_images},
         addressee=addressee or _load_addressee(letter),
+        sender=sender,
+        for_comments=for_comments,
     )
     subject = re.sub(r"[^\w ]+", "", document.subject[document.prevails])[:60].strip()
     return make_download_response(data, f"{subject} ({metadata.revision or 'draft'}).docx", MIMETYPE)

@@ -16,6 +16,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.views.docx import send_word_file
+from portal.letters.file_names import build_file_name
 from portal.letters.issuance.approval import DraftTerms, build_approval_details, build_draft_terms
 from portal.letters.issuance.preview import render_signer_preview
 from portal.letters.signer_summary import (
@@ -96,11 +97,15 @@ def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
 
 
 def _send_preview(act: Actor, view: RoundView | DraftTerms) -> ResponseReturnValue:
-    """Send the PDF or, with ``?as=docx``, the text and its recipient as a Word file."""
+    """Send the PDF or, with ``?as=docx``, the text, sender and recipient as a Word file."""
     revision = db.fetch(drafting.load_revision, view.revision_id)
     if request.args.get("as") == "docx":
         return send_word_file(
-            db.fetch(drafting.load_letter, revision.letter_id), revision, view.frame["addressee"]
+            db.fetch(drafting.load_letter, revision.letter_id),
+            revision,
+            view.frame["addressee"],
+            sender=view.frame["association"]["names"],
+            for_comments=isinstance(view, DraftTerms),
         )
     installation = current_installation()
     zone = db.fetch(members.get_time_zone, installation.settings)
@@ -116,4 +121,5 @@ def _send_preview(act: Actor, view: RoundView | DraftTerms) -> ResponseReturnVal
         )
     except ValueError as error:  # A draft that is out for comments has not passed the preflight.
         raise Conflict(msg("This draft cannot be printed yet. Contact the association.")) from error
-    return send_download(pdf, f"draft.revision-{view.revision_number}.pdf")
+    draft = {"reference": None, "subject": revision.document.subject, "prevails": current_language()}
+    return send_download(pdf, build_file_name(draft, f" ({view.revision_number}).pdf"))

@@ -9,6 +9,8 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.core.digest import digest_of
+from portal.identity.people.email_addresses import address_key
 from portal.members.models import Colleague
 
 MAX_COLLEAGUES: Final = 10
@@ -22,6 +24,11 @@ class CompanyPerson:
     name: str = ""
     title: str = ""
     language: str = ""
+
+
+def get_person_entry_id(member_id: str, email: str) -> str:
+    """Return the id that stands for an address at a company in URLs."""
+    return digest_of([member_id, address_key(email)])[-32:]
 
 
 def list_colleagues(

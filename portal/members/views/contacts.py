@@ -19,8 +19,14 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members.forms.joining import NAME_FIELDS, InviteContactsForm
 from portal.members.invitations import contacts
-from portal.members.invitations.joining import decide_proposed_names, get_printed_names, list_name_proposals
+from portal.members.invitations.joining import (
+    decide_proposed_names,
+    get_printed_names,
+    has_joined,
+    list_name_proposals,
+)
 from portal.members.invitations.revocation import can_join_without_account
+from portal.members.service import InvitationView
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -76,8 +82,8 @@ def _list_proposals() -> list[tuple[str, Mapping[str, str], Mapping[str, str]]]:
 @route(bp, "/members/<member_id>/name", Permission.member_edit, methods=["POST"])
 def decide_name(member_id: str) -> ResponseReturnValue:
     """Accept or dismiss the company name that a contact proposed."""
-    accept = request.form.get("do") == "accept"
-    shown = {field: request.form[field] for field in NAME_FIELDS if field in request.form}
+    accept = request.values.get("do") == "accept"
+    shown = {field: request.values[field] for field in NAME_FIELDS if field in request.values}
     try:
         db.run(decide_proposed_names, current_actor(), member_id=member_id, shown=shown, accept=accept)
     except StaleDataError as error:
@@ -89,5 +95,13 @@ def decide_name(member_id: str) -> ResponseReturnValue:
     return _redirect_to_members()
 
 
+@bp.app_template_global("has_joined_by_code")
+def _has_joined_by_code(invitation: InvitationView) -> bool:
+    """Return whether a contact's invitation is still open, but awaits nothing."""
+    if invitation.state != "pending" or invitation.roles or invitation.member_id is None:
+        return False
+    return db.fetch(has_joined, invitation.member_id)
+
+
 def _redirect_to_members() -> ResponseReturnValue:
-    return redirect(validate_local_path(request.form.get("next")) or url_for("members.index"), 303)
+    return redirect(validate_local_path(request.values.get("next")) or url_for("members.index"), 303)

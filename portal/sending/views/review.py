@@ -29,6 +29,7 @@ from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members import service as members
 from portal.members.names import is_sortable
 from portal.members.people.colleagues import list_colleagues
+from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
@@ -42,6 +43,7 @@ from portal.sending.terms import (
     send_on_terms,
 )
 from portal.sending.views.base import bp
+from portal.sending.views.unsent_entries import discard_entries, load_entries, store_entries
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.edits import find_edit
 from portal.signoffs.forms.opening import (
@@ -76,6 +78,9 @@ def review(letter_id: str) -> ResponseReturnValue:
     Two hidden fields detect concurrent edits: ``seen`` is the digest of the review that the page showed, and
     ``shown`` the terms that it started with. On a stale page, fields that the user left alone take the saved
     values. ``letter_review.lines`` is the roll, and a carried round is one that has passed.
+
+    A POST that sends nothing keeps its entries for the next GET. With ``keep`` it does nothing else, and
+    with ``name_of`` it also decides that member's proposed name.
     """
     act = current_actor()
     signers = db.read(service.list_signers, act, letter_id=letter_id)
@@ -93,12 +98,21 @@ def review(letter_id: str) -> ResponseReturnValue:
     form = saved_form = _build_form(act, letter_review, None)
     if not (letter_review.lines or saved_form.sign_on.data):
         return redirect(url_for("sending.signers", letter_id=letter_id), 303)
-    if request.method == "POST":
+    if request.method == "POST" and {"keep", "name_of"} & set(request.args):
+        store_entries(letter_review)
+        return decide_name(request.args["name_of"]) if "name_of" in request.args else ("", 204)
+    entries = request.form if request.method == "POST" else load_entries(letter_review)
+    if entries is not None:
         is_stale = request.form.get("seen") != letter_review.digest
-        form = _build_form(
-            act, letter_review, saved_form.update_unedited(request.form) if is_stale else request.form
-        )
+        form = _build_form(act, letter_review, saved_form.update_unedited(entries) if is_stale else entries)
     form.shown.data = saved_form.encode_terms()
+    return _apply_button(act, form, saved_form, letter_review)
+
+
+def _apply_button(
+    act: Actor, form: ReviewForm, saved_form: ReviewForm, letter_review: service.Review
+) -> ResponseReturnValue:
+    """Do what the pressed button asks, if any, and show Review unless the letter went out."""
     editor = _read_rule(form, letter_review)
     # If locations were just turned on, show any default countries before sending.
     must_confirm_countries = (
@@ -115,9 +129,14 @@ def review(letter_id: str) -> ResponseReturnValue:
             editor.problems, editor.status = error.problems, error.status
     elif editor.complete and editor.rule is not None and is_sending:
         try:
-            return _submit(act, form, letter_review, editor.rule)
+            response = _submit(act, form, letter_review, editor.rule)
         except PortalError as error:
             editor.problems, editor.status = to_form_errors(error), error.status
+        else:
+            discard_entries(letter_review)
+            return response
+    if "shown" in request.form:
+        store_entries(letter_review)
     return _render_review(act, form, letter_review, editor)
 
 
@@ -133,6 +152,7 @@ def _build_form(
 ) -> ReviewForm:
     """Return the form with the *submitted* values, and otherwise the letter's saved terms and options."""
     form = ReviewForm(formdata=submitted, deadline=get_default_deadline())
+    form.entries = submitted or MultiDict()
     if terms := db.read(find_terms, act, letter_id=letter_review.letter.id):
         form.carry_terms(terms, act.at)
     elif submitted is None and (supplemented := letter_review.letter.supplements):
@@ -207,7 +227,7 @@ def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
 
 def _read_rule(form: ReviewForm, letter_review: service.Review) -> RuleEditorState:
     """Return the rule of the chosen threshold, or of the rule builder. A supplement has no minimum."""
-    editor = read_rule_editor(form, letter_review.lines, supplement=False)
+    editor = read_rule_editor(form, letter_review.lines, supplement=False, entries=form.entries)
     if letter_review.letter.supplements:
         return RuleEditorState(editor.tree, parse_rule(NO_MINIMUM), complete=editor.complete)
     if form.threshold.data != CUSTOM_THRESHOLD:
@@ -232,11 +252,11 @@ def _get_today(act: Actor) -> date:
     return act.at.astimezone(ZoneInfo(get_hooks().get_default_time_zone())).date()
 
 
-def _read_requests(act: Actor, letter_review: service.Review) -> list[NumberedRequest]:
+def _read_requests(act: Actor, form: ReviewForm, letter_review: service.Review) -> list[NumberedRequest]:
     """Return the numbered requests with what was entered, unless an item's date has since changed."""
     if letter_review.letter.supplements or not letter_review.frame["addressee"]["names"]:
         return []
-    fields = request.form
+    fields = form.entries
     return [
         replace(
             item, is_tracked=item.key in fields.getlist("track"), deadline=fields.get(f"due_{item.key}", "")
@@ -247,9 +267,11 @@ def _read_requests(act: Actor, letter_review: service.Review) -> list[NumberedRe
     ]
 
 
-def _confirm_requests(act: Actor, letter_review: service.Review) -> list[NumberedRequest]:
+def _confirm_requests(act: Actor, form: ReviewForm, letter_review: service.Review) -> list[NumberedRequest]:
     """Return the requests that the form included. Raise `ValidationError` for an impossible deadline."""
-    shown = [item for item in _read_requests(act, letter_review) if f"stated_{item.key}" in request.form]
+    shown = [
+        item for item in _read_requests(act, form, letter_review) if f"stated_{item.key}" in request.form
+    ]
     for item in shown:
         try:
             is_valid = not (item.is_tracked and item.deadline) or date.fromisoformat(
@@ -280,7 +302,7 @@ def _submit(
             form.entered_terms,
             (form.message.data or "").strip(),
             form.get_link_choice(),
-            numbered_requests=_confirm_requests(act, letter_review),
+            numbered_requests=_confirm_requests(act, form, letter_review),
             copy_colleagues=form.get_copy_choice(),
         ),
         "letter_id": letter_review.letter.id,
@@ -359,7 +381,7 @@ def _render_review(
         problems=problems,
         checks=checks,
         annex_gaps=db.fetch(list_annex_gaps, letter_review),
-        numbered_requests=_read_requests(act, letter_review),
+        numbered_requests=_read_requests(act, form, letter_review),
         edit=db.read(find_edit, act, letter_id=letter_review.letter.id) if letter_review.open_round else None,
         sentence=rule_text,
         needs_note=letter_review.is_changed and db.fetch(needs_note, letter_review.letter.id),
@@ -380,6 +402,7 @@ def _render_review(
         or form.has_letter_options,
         offers_language=letter_review.frame["addressee"].get("names")
         and len(letter_review.document.languages) > 1,
+        renamed=[match for match in letter_review.matches if match.is_renamed and not match.signer.member_id],
         uncertain=[match for match in letter_review.matches if match.similar],
         is_strict=db.fetch(requests.needs_step_up, campaign_id),
         needs_step_up=_needs_step_up(act, form, letter_review),

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from flask import request
 from flask_babel import lazy_gettext as _l
+from werkzeug.datastructures import MultiDict
 from wtforms import BooleanField, DateTimeLocalField, HiddenField, IntegerField, RadioField, TextAreaField
 from wtforms.validators import InputRequired, Length, NumberRange, Optional
 
@@ -78,7 +79,10 @@ class RoundTermsForm(Form):
     )
     visibility = RadioField(
         _l("Who else has signed?"),
-        description=_l("What members see about each other before the letter is issued"),
+        description=_l(
+            "What members see about each other before the letter is issued. "
+            "After sending, you can show less but not more."
+        ),
         choices=[
             (Visibility.nothing.value, _l("No information")),
             (Visibility.counts.value, _l("Number of signatures")),
@@ -198,16 +202,23 @@ class RuleEditorState:
 
 
 def read_rule_editor(
-    form: RoundTermsForm, lines: tuple[RollLine, ...], *, supplement: bool
+    form: RoundTermsForm,
+    lines: tuple[RollLine, ...],
+    *,
+    supplement: bool,
+    entries: MultiDict[str, str] | None = None,
 ) -> RuleEditorState:
-    """Apply the pressed button and return the editor's state. Edits to the tree suppress rule errors."""
+    """Apply the pressed button and return the editor's state. Edits to the tree suppress rule errors.
+
+    *entries* replaces the request's values, for a form that was restored.
+    """
     categories = sorted({line.category for line in lines} - {""})
-    form_data = {name: request.form.getlist(name) for name in request.form}
+    form_data = (entries or request.form).to_dict(flat=False)
     tree = builder.parse_rule_form(form_data)
     default = DEFAULT_SUPPLEMENT_RULE if supplement else RULE_PRESETS["two thirds"]
     default_tree = builder.condition_to_tree(form.earlier_condition or default)
     editor = RuleEditorState(tree if tree and tree.is_group else default_tree)
-    editor.complete = request.method == "GET" or form.validate()
+    editor.complete = (request.method == "GET" and not entries) or form.validate()
     preset, action = request.form.get("start", ""), request.form.get("do", "")
     if preset in PRESET_LABELS:
         editor.tree = builder.build_preset_tree(preset, categories)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
@@ -14,7 +16,11 @@ from portal.campaigns.service import load_campaign
 from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
-from portal.signoffs.requests import overview, succession
+from portal.identity.people.email_addresses import address_key
+from portal.members.authority_rules import is_same_person_name
+from portal.members.member_merge import get_company_id
+from portal.members.people.colleagues import get_person_entry_id
+from portal.signoffs.requests import holders, overview, succession
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp
@@ -41,7 +47,15 @@ class SignerForm(StepUpForm):
     )
     keep_copied = BooleanField(_l("Keep the current signer copied"))
     checked = HiddenField()
-    """The address whose other uses were shown. A client that omits this field is told afterwards."""
+    """The address that staff were asked to check. A client that omits this field is not asked."""
+
+
+@dataclass(frozen=True)
+class _Correction:
+    """Where to submit the signer's corrected address, and the cases that pass to it."""
+
+    action: str
+    campaign_ids: list[str]
 
 
 @route(bp, "/drafts/<letter_id>/signers/<member_id>", Permission.round_remind, methods=("GET", "POST"))
@@ -60,7 +74,8 @@ def request_signer(
     if is_valid := form.validate_on_submit():
         target = {"letter_id": signer.stage.letter_id, "member_id": member_id}
         uses = db.read(overview.describe_address_uses, act, email=form.email.data.strip(), **target)
-    if uses and form.checked.raw_data and form.checked.data != form.email.data:
+    correction = _suggest_correction(signer, form) if is_valid else None
+    if (uses or correction) and form.checked.raw_data and form.checked.data != form.email.data:
         form.checked.data = form.email.data
     elif is_valid:
         chosen = [*(others[key] for key in others if key in (form.cases.data or ())), signer]
@@ -85,10 +100,29 @@ def request_signer(
         form=form,
         problems=form.problems,
         uses=uses,
+        correction=correction,
         back=back,
         needs_step_up=any(view.needs_step_up for view in (signer, *others.values())),
     )
     return page, form.status_code
+
+
+def _suggest_correction(signer: overview.SignerView, form: SignerForm) -> _Correction | None:
+    """Return a correction for staff to confirm, if the form has the signer's name at a new address."""
+    act, current = current_actor(), signer.request
+    if current is None or form.keep_copied.data or not act.may(Permission.member_edit):
+        return None
+    key = address_key(current.email)
+    if key == address_key(form.email.data.strip()) or not is_same_person_name(
+        current.name, form.name.data or ""
+    ):
+        return None
+    company_id = db.fetch(get_company_id, current.member_id)
+    cases = db.fetch(holders.list_held_cases, company_id, act.at)
+    return _Correction(
+        url_for("desk.correct_person", member_id=company_id, person=get_person_entry_id(company_id, key)),
+        [held.stage.campaign_id for held in cases if address_key(held.person.email) == key],
+    )
 
 
 @route(bp, "/drafts/<letter_id>/signers/<member_id>/link", Permission.round_remind, methods=("POST",))

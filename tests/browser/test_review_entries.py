@@ -1,0 +1,46 @@
+"""Leaving Review by a link or by another form loses nothing that was entered."""
+
+import threading
+from collections.abc import Iterator
+
+import pytest
+from playwright.sync_api import Browser, Page, expect
+from werkzeug.serving import make_server
+
+from tests.sending import conftest, review_page
+
+pytestmark = pytest.mark.browser
+
+app, office, site = conftest.app, conftest.office, review_page.site  # the fixtures
+
+
+@pytest.fixture
+def page(browser: Browser, site, office) -> Iterator[Page]:
+    review_page.open_review(site)
+    path = f"/drafts/{office.letter.id}/review"
+    cookies = site.client(office.staff).get(path).request.cookies
+    server = make_server("127.0.0.1", 0, site.app, threaded=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    url = f"http://localhost:{server.server_port}"
+    with browser.new_context(reduced_motion="reduce") as context:
+        context.add_cookies([{"name": name, "value": value, "url": url} for name, value in cookies.items()])
+        page = context.new_page()
+        page.goto(url + path)
+        yield page
+    server.shutdown()
+    server.server_close()
+
+
+def test_links_and_the_language_switch_keep_the_entries(page: Page) -> None:
+    review, message = page.url, page.locator("#message")
+    page.get_by_label("More than half").check()
+    for label in ("Edit letter", "Change recipients", "Add exhibits", "Change signers"):
+        message.fill(f"Before {label}")
+        page.get_by_role("link", name=label).first.click()
+        page.wait_for_url(lambda url: url != review)
+        page.goto(review)
+        expect(message).to_have_value(f"Before {label}")
+    message.fill("Before the switch")
+    page.get_by_role("button", name="Japanese").click()
+    expect(page.get_by_label("過半数")).to_be_checked(timeout=30_000)
+    expect(message).to_have_value("Before the switch")
