@@ -122,29 +122,44 @@ def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
     return view
 
 
+def reopen_own_list(session: Session, act: Actor, *, letter_id: str) -> Stage:
+    """Make the member's list editable. A signature keeps covering the submission that was signed.
+
+    Raises `Conflict` if the letter's current stage is over or has no schedule of works.
+    """
+    stage = join_letter(session, act, letter_id=letter_id)
+    if not stage.collects_works:
+        raise Conflict(campaigns.NO_WORKS_MESSAGE)
+    reopen_list(session, act, campaign_id=stage.campaign_id, member_id=act.member_id or "")
+    return stage
+
+
 def adopt_upload(
-    session: Session, act: Actor, *, round_id: str | None = None, shown: str, letter_id: str | None = None
+    session: Session,
+    act: Actor,
+    *,
+    round_id: str | None = None,
+    shown: str,
+    letter_id: str | None = None,
+    add: bool = False,
 ) -> AdoptedUpload:
-    """Replace the member's works list with the previewed upload *shown*, and submit it.
+    """Replace the member's works list with the previewed upload *shown*, or *add* to it, and submit it.
 
     A background task does this for a long list. One with invalid rows stays a draft. Raises `Conflict` if
     the letter's current stage is over or has no schedule of works.
     """
     require_permission(act, Permission.works_submit, member_id=act.member_id)
     letter_id = get_own_stage(session, act, round_id=round_id, letter_id=letter_id).letter_id
-    stage = join_letter(session, act, letter_id=letter_id)
-    if not stage.collects_works:
-        raise Conflict(campaigns.NO_WORKS_MESSAGE)
+    stage = reopen_own_list(session, act, letter_id=letter_id)
     campaign_id, member_id = stage.campaign_id, act.member_id or ""
-    reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
     previous = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
     consent = get_default_listing(session, previous)
     task_id = works_tasks.enqueue_confirm_upload(
-        session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=False, consent=consent
+        session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=add, consent=consent
     )
     if task_id is None:
-        works.confirm_upload(session, act, campaign_id=campaign_id, member_id=member_id, shown=shown)
-    has_errors = previous.upload is not None and previous.upload.left_out > 0
+        works.confirm_upload(session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=add)
+    has_errors = (previous.upload and previous.upload.left_out) or (add and previous.to_mend)
     if has_errors and stage.round is not None:
         _notify_if_signed(session, act, stage.round, member_id, shown)
     if has_errors or task_id is not None:

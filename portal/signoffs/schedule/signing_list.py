@@ -28,6 +28,10 @@ class UnseenListError(StaleDataError):
         super().__init__(msg("The list has changed since you opened it. Review it and try again."))
 
 
+class PastedTableError(ValidationError):
+    """The text has several columns, so it must be imported as a table."""
+
+
 @dataclass(frozen=True)
 class ListEntry:
     """The works part of a signing form.
@@ -53,7 +57,7 @@ def parse_titles(text: str) -> list[works.WorkRow]:
                 "Line %(line)s has several columns. Paste only the titles, or upload the spreadsheet.",
                 line=number,
             )
-            raise ValidationError([FieldError("works_titles", message)])
+            raise PastedTableError([FieldError("works_titles", message)])
         for title in split_quoted_titles(line):
             numbers.append(number)
             titles.append(title)

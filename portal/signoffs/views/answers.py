@@ -56,17 +56,18 @@ from portal.signoffs.preconditions import (
 from portal.signoffs.requests.grants import is_outdated_suggestion
 from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.schedule.signing_list import PastedTableError
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
 from portal.signoffs.views.receipts import redirect_to_thanks
-from portal.signoffs.views.signing_list import submit_works
+from portal.signoffs.views.signing_list import drop_replaced_paste, import_pasted_table, submit_works
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
 from portal.web.layout import apply_posted_language
 from portal.web.parameters import validate_local_path
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, flash_message
 from portal.web.submissions.guard import has_own_key
 
 _SENT_AGAIN_MESSAGE = msg("The letter has been sent again since you opened it. Check it before answering.")
@@ -110,6 +111,7 @@ def keep_answer(round_id: str, form: SignoffForm) -> ResponseReturnValue | None:
     if not form.decision.raw_data:
         return None
     page = db.read(load_signing_page, current_actor(), source=round_id)
+    drop_replaced_paste(round_id, form)
     if unsent_answers.save_answer(page, form):
         return None
     message = msg(
@@ -156,10 +158,22 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
             printed_person=form.entered_person,
             **form.answer(),
         )
+    except PastedTableError:
+        return _preview_table(act, round_id, form)
     except PortalError as error:
         return _render_unrecorded(act, round_id, form, error)
     unsent_answers.discard_answer(act.member_id)
     return redirect_to_thanks(receipt.signoff.id)
+
+
+def _preview_table(act: Actor, round_id: str, form: SignoffForm) -> ResponseReturnValue:
+    """Keep the answer while the signer checks how the pasted table was read."""
+    try:
+        preview = import_pasted_table(act, round_id, form)
+    except PortalError as error:
+        return _render_unrecorded(act, round_id, form, error)
+    flash_message(msg("Check the table that you pasted. Your answer has not been sent yet."))
+    return keep_answer(round_id, form) or preview
 
 
 def _render_unrecorded(

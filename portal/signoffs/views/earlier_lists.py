@@ -18,7 +18,7 @@ from portal.members import service as members
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.schedule import earlier_lists, listing_limits
-from portal.signoffs.schedule.signing_list import parse_titles
+from portal.signoffs.schedule.signing_list import PastedTableError, parse_titles
 from portal.signoffs.views.answers import keep_answer
 from portal.signoffs.views.base import bp
 from portal.web import imports
@@ -110,7 +110,7 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     db.fetch(campaigns.require_collects_works, campaign_id)
     digest, earlier_id, result = request.form.get("stored", ""), request.form.get("list", ""), None
     with form.catch_errors(PortalError, inline=False):
-        if titles := request.form.get("works_titles", "").strip():
+        if (titles := request.form.get("works_titles", "")).strip():
             digest = current_temp_files().below(_FOLDER).put(_convert_titles(titles))
         if not digest and not earlier_id and form.validate_on_submit():
             digest = current_temp_files().below(_FOLDER).put(form.file.data.read(spreadsheet.MAX_BYTES + 1))
@@ -145,11 +145,13 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
 
 
 def _convert_titles(text: str) -> bytes:
-    """Return typed titles as a CSV file, so that they get a file's preview and earlier restrictions."""
+    """Return titles or a pasted table as a file, so that they get its preview and earlier restrictions."""
+    try:
+        rows = parse_titles(text)
+    except PastedTableError:
+        return text.encode()
     output = io.StringIO()
-    csv.writer(output, quoting=csv.QUOTE_ALL).writerows(
-        [["Title"], *([row.title] for row in parse_titles(text))]
-    )
+    csv.writer(output, quoting=csv.QUOTE_ALL).writerows([["Title"], *([row.title] for row in rows)])
     return output.getvalue().encode("utf-8-sig")
 
 

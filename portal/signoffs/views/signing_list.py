@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
-from flask import request
+from flask import request, url_for
+from flask.typing import ResponseReturnValue
+from flask_babel import gettext
 
 from portal import db
 from portal.core.actor import Actor
@@ -14,12 +16,13 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError
-from portal.signoffs.answers.participation import get_default_listing
+from portal.signoffs.answers.participation import get_default_listing, take_part
 from portal.signoffs.answers.service import is_answer_recorded
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm
 from portal.signoffs.schedule import signing_list
+from portal.signoffs.schedule.earlier_lists import copy_earlier_list
 from portal.signoffs.schedule.typed_titles import is_doubtful
 from portal.signoffs.views.base import bp
 from portal.web.context import current_actor
@@ -28,6 +31,7 @@ from portal.works import service as works
 from portal.works.fields.work import LISTING_LABELS
 from portal.works.lists.service import read_list
 from portal.works.views.base import member_scope
+from portal.works.views.uploads import start_import
 
 _MAX_TYPED_LINES: Final = 2_000
 _MAX_TYPED_CHARACTERS: Final = 100_000
@@ -38,6 +42,7 @@ class _TypedWorks:
     """The typed titles, and the signer's answer about the lines that do not look like titles.
 
     ``digest`` identifies the ``doubted`` lines. ``is_seen`` means that the submitted page showed them.
+    ``is_table`` means that the text has columns, and is left to `import_pasted_table`.
     """
 
     titles: list[str]
@@ -45,6 +50,7 @@ class _TypedWorks:
     digest: str
     is_seen: bool
     kept: frozenset[str]
+    is_table: bool = False
 
 
 def read_typed_works(form: SignoffForm) -> _TypedWorks:
@@ -57,7 +63,10 @@ def read_typed_works(form: SignoffForm) -> _TypedWorks:
             "and upload the file."
         )
         raise ValidationError([FieldError("works_titles", message)])
-    titles = [row.title for row in signing_list.parse_titles(text)]
+    try:
+        titles = [row.title for row in signing_list.parse_titles(text)]
+    except signing_list.PastedTableError:
+        return _TypedWorks([], [], "", is_seen=False, kept=frozenset(), is_table=True)
     doubted = list(filter(is_doubtful, titles))
     digest = digest_of(doubted)
     is_seen = request.form.get("shown_lines") == digest
@@ -75,12 +84,32 @@ def _review_typed_works(form: Form) -> _TypedWorks | None:
         return None
 
 
+def drop_replaced_paste(round_id: str, form: SignoffForm) -> None:
+    """Clear a pasted table or rejected text if the signer has chosen to upload a file instead."""
+    upload_url = url_for("signoffs.upload_works", round_id=round_id)
+    if request.form.get("task") == "works" or request.form.get("detour") == upload_url:
+        typed = _review_typed_works(form)
+        if typed is None or typed.is_table:
+            form.works_titles.data = ""
+
+
+def import_pasted_table(act: Actor, round_id: str, form: SignoffForm) -> ResponseReturnValue:
+    """Move the form's table to a pending upload, after any reused list, and redirect to its preview."""
+    view = db.run(take_part, act, round_id=round_id)
+    if (earlier_id := form.works_choice.data) and earlier_id != NO_LIST:
+        db.run(copy_earlier_list, act, letter_id=view.letter_id, shown=earlier_id, submit=False)
+    data = (form.works_titles.data or "").encode()
+    response = start_import(act, view.campaign_id, gettext("pasted table"), data, allow_submitted=True)
+    form.works_titles.data = ""
+    return response
+
+
 def submit_works(act: Actor, round_id: str, form: SignoffForm, *, signs: bool, uploaded: str = "") -> None:
     """Submit the works in an approval's form, and bind the form to that submission.
 
     *uploaded* is the digest of a list that this request has already submitted from its preview.
     Raises `ConfirmationRequiredError` if the signer must first see something that the form could not show,
-    or used a passkey, which is bound to the page without the list.
+    or used a passkey, which is bound to the page without the list. Raises `PastedTableError` for a table.
     """
     if digest := uploaded or _submit_entry(act, round_id, form, signs=signs):
         form.submission.data, form.works_titles.data = digest, ""

@@ -92,7 +92,7 @@ def signed_list(campaign_id: str, signoff: SignoffView) -> works.SubmissionView 
 @route(bp, "/drafts/<letter_id>/works", Permission.works_upload, methods=("GET", "POST"))
 @route(bp, "/rounds/<round_id>/works", Permission.works_upload, methods=("GET", "POST"))
 def upload_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
-    """Upload a works list and preview it. The current list is unchanged until the upload is confirmed."""
+    """Upload a works list and preview it, or reopen the current one. An upload must then be confirmed."""
     return respond_to_upload(WorksFileForm(), round_id=round_id, letter_id=letter_id)
 
 
@@ -106,6 +106,9 @@ def respond_to_upload(
         return _explain_closed(stage)
     if not stage.collects_works:
         raise Conflict(campaigns.NO_WORKS_MESSAGE)
+    if request.form.get("do") == "edit":
+        db.run(participation.reopen_own_list, act, letter_id=stage.letter_id)
+        return redirect(url_for("works.show", campaign_id=stage.campaign_id, _anchor="list"), 303)
     if form.validate_on_submit():
         db.run(participation.join_letter, act, letter_id=stage.letter_id)
         name, data = get_upload_name(form.file.data), form.file.data.read(MAX_BYTES + 1)
@@ -148,7 +151,7 @@ def _explain_closed(stage: Stage) -> ResponseReturnValue:
 @route(bp, "/drafts/<letter_id>/works/confirm", Permission.works_submit, methods=("POST",))
 @route(bp, "/rounds/<round_id>/works/confirm", Permission.works_submit, methods=("POST",))
 def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
-    """Replace the works list with the previewed upload, submit it, and sign or return to the letter."""
+    """Update the works list from the previewed upload, submit it, and sign or return to the letter."""
     act, answer = current_actor(), SignoffForm().bind_to(round_id)
     signed_id = round_id if request.form.get("do") == "sign" and answer.approves else None
     stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
@@ -158,8 +161,8 @@ def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> 
         return response
     if has_changed_settings(request.form, WORKS_SCHEMA):
         return apply_changed_settings(stage.campaign_id)
-    shown = ConfirmUploadForm().shown.data or ""
-    result = db.run(participation.adopt_upload, act, letter_id=stage.letter_id, shown=shown)
+    shown, add = ConfirmUploadForm().shown.data or "", "keep_others" in request.form
+    result = db.run(participation.adopt_upload, act, letter_id=stage.letter_id, shown=shown, add=add)
     if result.task_id is not None:
         return redirect_to_task(result.task_id)
     if not result.submitted:

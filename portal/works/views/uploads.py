@@ -146,6 +146,7 @@ def _render_preview(
         form=ConfirmUploadForm(data={"shown": upload_preview.upload.id}),
         list=db.read(service.get_works_list, act, **scope),
         problems=problems,
+        is_pasted=upload_preview.upload.file_name == gettext("pasted table"),
         max_invalid_rows=spreadsheet.MAX_INVALID_ROWS,
         import_preview=_build_import_preview(
             upload_preview, for_statement=is_for_statement(act, campaign_id)

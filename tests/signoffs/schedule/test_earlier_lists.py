@@ -463,9 +463,21 @@ def test_typed_titles_are_signed_at_strict_after_a_mistyped_password(site):
     assert list_signed_works(site) == {"Sun": "public"}
 
 
+def test_pasted_table_is_added_to_the_reused_list(site):
+    start_next_case(site)
+    client = site.client(site.member(0))
+    page = Page(client, client.get(f"/rounds/{site.scenario.round.id}/sign"))
+    (earlier_id,) = page.html.xpath("//*[@id='reuse-list']/@value")
+    page = page.press("Approve and sign", works_choice=earlier_id, works_titles="Title\tYear\nComet\t2019")
+    page.press("Approve and sign with this list")
+    earlier = {row.title for row in db.fetch(works.load_submission_rows, earlier_id)}
+    assert set(list_signed_works(site)) == {*earlier, "Comet"}
+
+
 def test_staff_can_type_a_companys_titles(site):
     start_next_case(site)
-    assert "several columns" in open_staff_page(site).press("Preview", works_titles="Mist\t2014").text
+    table = open_staff_page(site).press("Preview", works_titles="Title\tAuthor\nMist\tAda Quill")
+    assert "Submit this list" in table.text
     open_staff_page(site).press("Preview", works_titles="1. Mist, Again\n2. 月の歌").press("Submit this list")
     submission = db.fetch(works.get_latest_submission, **scope(site))
     assert {row.title for row in db.fetch(works.load_submission_rows, submission.id)} == {

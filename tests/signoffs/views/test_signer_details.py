@@ -93,11 +93,3 @@ def test_link_prefills_staffs_title_and_reveals_a_correction_only_after_the_code
     link = open_link(site)
     assert link.value("title") == "Counsel"
     assert link.press("Approve and sign", **CHOICES).enter_code().value("title") == "Chair"
-
-
-def test_pasted_columns_are_rejected_and_kept(site, round_id):
-    request_signer(site, round_id)
-    text = "Sun\nMoon\tAda Quill\t2019"
-    page = open_link(site).press("Approve and sign", title="Chair", works_titles=text, **CHOICES)
-    assert "Line 2 has several columns." in page.text
-    assert page.value("works_titles").strip() == text

@@ -1,6 +1,7 @@
 """A signer sees the works that will be listed, whether typed or uploaded."""
 
 import io
+from dataclasses import replace
 
 import pytest
 
@@ -15,6 +16,7 @@ pytestmark = pytest.mark.integration
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 ANSWER = {"title": "Director", "naming": "public"}
 TEXT = "Films:\n1. Night Ferry\n3. Day Ferry\nNone"
+TABLE = "曲名\t作曲者\tISMN\nSnu\tAda Quill\t\nMoon\tRin Oda\t979-0-2600-0043-8"
 SIGN_UPLOAD = "Approve and sign with this list"
 
 
@@ -111,3 +113,54 @@ def test_link_says_that_a_list_is_kept_and_retyped_titles_are_listed_once(site, 
     page = open_link(site).press("Approve and sign", works_titles="『星の航海士』『灯２』『山』", **ANSWER)
     page.enter_code().press("Sign with these details")
     assert signed_titles() == ["星の航海士", "灯2", "山"]
+
+
+@pytest.mark.parametrize("table", [TABLE, TABLE.partition("\n")[2]], ids=["header", "no header"])
+def test_pasted_table_is_previewed_then_signed(site, round_id, link, signed_titles, table):
+    page = link.press("Approve and sign", works_titles=table, **ANSWER).enter_code("Continue")
+    assert "Your answer has not been sent yet." in page.text
+    assert get_answer(site, round_id) is None
+    assert "Your list has 2 works." in page.press(SIGN_UPLOAD).text
+    assert signed_titles() == ["Snu", "Moon"]
+
+
+def test_pasted_table_is_added_to_a_signed_list(round_id, link, signed_titles):
+    link.press("Approve and sign", works_titles="Star", **ANSWER).enter_code()
+    page = link.open(f"/rounds/{round_id}/sign").press("Approve and sign", works_titles=TABLE)
+    page.press("Submit this list").press("Approve and sign")
+    assert sorted(signed_titles()) == ["Moon", "Snu", "Star"]
+
+
+def test_file_replaces_a_pasted_table(link, signed_titles):
+    preview(link, works_titles=TABLE, **ANSWER).press(SIGN_UPLOAD)
+    assert signed_titles() == ["Sun", "Moon"]
+
+
+def test_rejected_paste_does_not_return_after_an_upload(link, signed_titles):
+    page = start_session(link).press("Approve and sign", works_titles="Long " * 500, **ANSWER)
+    assert page.status == 422
+    page = page.press("Upload your works list").press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv"))
+    page.press("Submit this list").press("Approve and sign")
+    assert signed_titles() == ["Sun"]
+
+
+def test_signer_corrects_one_title_and_keeps_every_other_detail(site, round_id, link, signed_titles):
+    def follow(page, label):
+        return page.open(page.html.xpath("//main//a[.=$label]/@href", label=label)[0])
+
+    link.press("Approve and sign", works_titles=TABLE, **ANSWER).enter_code("Continue").press(SIGN_UPLOAD)
+    first, second = db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
+    assert (list(second.creators), len(second.identifiers)) == (["Rin Oda"], 1)
+    page = link.open(f"/rounds/{round_id}/sign").press("View list").press("Edit list")
+    page = follow(page, "Snu").press("Save", title="Sun")
+    assert signed_titles() == ["Snu", "Moon"]
+    follow(page, "Review and sign").press("Approve and sign")
+    rows = db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
+    assert list(rows) == [replace(first, title="Sun"), second]
+
+
+def test_list_cannot_be_reopened_after_signing_closes(site, round_id, link):
+    link.press("Approve and sign", works_titles="Sun", **ANSWER).enter_code()
+    page = link.open(f"/rounds/{round_id}/sign").press("View list")
+    site.scenario.carry(1, 2)
+    assert "The works list was not changed." in page.press("Edit list").text
