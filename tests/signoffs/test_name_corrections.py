@@ -15,6 +15,7 @@ from portal.members.invitations.joining import decide_proposed_names
 from portal.members.models import Member
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import confirm_name, list_confirmations, prepare_name
+from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.labels import describe_name_confirmation
 from portal.signoffs.requests.service import request_signature
@@ -33,7 +34,7 @@ from tests.support.scenarios.link_signer import (
     request_signer,
     round_id,
 )
-from tests.support.scenarios.offline_answers import confirm, record_answer, voting
+from tests.support.scenarios.offline_answers import MemoryFileStore, add_user, confirm, record_answer, voting
 from tests.support.scenarios.renames import rename_company, rename_signer, run_jobs
 from tests.support.scenarios.voting_site import site
 
@@ -287,6 +288,20 @@ def test_only_the_new_signer_confirms_and_must_declare_authority(site, round_id)
     rows = describe_confirmation(scenario)
     assert rows["Corrected name confirmed by"].startswith("Rin Oda ")
     assert rows["Basis of authority (name confirmation)"] == "Director"
+
+
+@pytest.mark.parametrize(("name", "printed"), [("Aoki\u3000Ren", NEW), ("Rin Oda", OLD)])
+def test_title_of_a_recorded_approval_is_offered_only_to_the_same_person(site, round_id, name, printed):
+    scenario, signer = site.scenario, request_signer(site, round_id)
+    scenario.files = MemoryFileStore()
+    scenario.submissions.clear()
+    source = OfflineAnswerSource(name, "Partner", Channel.telephone, scenario.staff.at)
+    answer = record_answer(scenario, act=scenario.staff, heard=source, consents=CONSENTS)
+    confirm(scenario, answer, scenario.at(add_user("Second"), scenario.staff.at))
+    rename_company(scenario, 0, NEW)
+    signer.confirm(signer.start(task="view", title=""))
+    press_confirm(signer.client, f"/rounds/{round_id}/name")
+    assert get_printed_name(scenario) == printed
 
 
 def test_code_session_cannot_confirm_once_a_second_factor_is_required(site, round_id):

@@ -103,6 +103,15 @@ def get_last_job_title(session: Session, letter_id: str, member_id: str, person_
     return next((row.act["job_title"] for row in rows if "job_title" in row.act), "")
 
 
+def get_recorded_job_title(session: Session, letter_id: str, member_id: str, name: str) -> str:
+    """Return the job title in the case's last approval that staff recorded for the person *name*, or ""."""
+    for row in _list_signatures(session, letter_id, member_id):
+        person = row.act.get("recorded", {}).get("said_by")
+        if person and "".join(person["name"].split()) == "".join(name.split()):
+            return str(person["office"] or "")
+    return ""
+
+
 def get_last_given_name(session: Session, member_id: str, person_id: str | None) -> str:
     """Return the name with which a mailbox last signed for the company in any case, or "".
 

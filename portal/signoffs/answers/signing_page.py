@@ -30,6 +30,7 @@ from portal.signoffs.answers.history import (
     get_last_job_title,
     get_last_latin_name,
     get_last_printed_person,
+    get_recorded_job_title,
 )
 from portal.signoffs.answers.preparation import (
     PreparedAnswerView,
@@ -277,6 +278,7 @@ def _suggest_titles(
     title = (
         get_last_job_title(session, view.letter_id, member_id, act.person_id)
         or requested
+        or get_recorded_job_title(session, view.letter_id, member_id, act.person_name)
         or get_localized_text(account, "ja" if "ja" in view.subject else "en")
     )
     english = account.get("en", "") if title == account.get("ja") else ""

@@ -15,6 +15,7 @@ from portal.core.permissions import Permission, Role
 from portal.members import service as members
 from portal.signoffs import service
 from portal.signoffs.answers import company_names, preparation
+from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.forms.answers import ConfirmNameForm
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.frame import list_issuer_ids
@@ -57,6 +58,8 @@ def confirm_name(round_id: str) -> ResponseReturnValue:
     confirms = may_sign and (prepared is not None or not needs_two_people)
     signers = db.fetch(list_round_recipients, round_id, [ballot.line.member_id], Role.signatory)
     has_other_signer = not may_sign or len(signers.get(ballot.line.member_id, ())) > 1
+    if not form.title.data and (own := db.read(load_signing_page, act, source=round_id).own):
+        form.title.data = own.job_title
     page = render_template(
         "signoffs/confirm_name.html",
         round=ballot.round,
