@@ -51,6 +51,8 @@ URGENT_TEMPLATES: Final = frozenset(name for name, email in EMAILS.items() if em
 
 PERSONAL_LINK_KEY: Final = "personal_path"
 """The one secret that any template may be given. A message that is resent goes out without it."""
+OPENS_INVITATION_KEY: Final = "opens_invitation"
+"""Accompanies a personal link that also opens an invitation, so that the email warns against forwarding."""
 ATTACHMENTS_KEY: Final = "_attachments"
 """The key under which a message's context stores its attachments."""
 REAL_USE_KEY: Final = "_real_use"
@@ -120,7 +122,10 @@ def build_message(
     attachments: Sequence[MailAttachment] = (),
 ) -> dict[str, Any]:
     """Return a new message's columns, for `enqueue_messages`. See `enqueue_message` for the arguments."""
-    if set(secret or ()) - {PERSONAL_LINK_KEY} and template not in SECRET_LINK_TEMPLATES:
+    if (
+        set(secret or ()) - {PERSONAL_LINK_KEY, OPENS_INVITATION_KEY}
+        and template not in SECRET_LINK_TEMPLATES
+    ):
         raise ValueError(f"{template} is given a secret and is not declared with has_secret=True")
     if attachments:
         context = {**context, ATTACHMENTS_KEY: [asdict(attachment) for attachment in attachments]}

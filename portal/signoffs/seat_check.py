@@ -56,6 +56,16 @@ def is_same_person(act: Actor, person_id: str, name: str) -> bool:
     return act.person_id == person_id or is_same_person_name(act.person_name, name)
 
 
+def lacks_second_person(
+    session: Session, act: Actor, frame: Mapping[str, Any], permission: Permission
+) -> bool:
+    """Return True if a Strict round has nobody to confirm, with *permission*, what the actor enters."""
+    return get_assurance(frame) is Assurance.strict and all(
+        is_same_person(act, seat.person_id, seat.person_name)
+        for seat in members.list_active_seats(session, None, *POLICY[permission].roles)
+    )
+
+
 def needs_second_person(
     session: Session, act: Actor, frame: Mapping[str, Any], permission: Permission
 ) -> bool:

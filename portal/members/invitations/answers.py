@@ -29,7 +29,7 @@ from portal.members.invitations.dto import (
     build_invitation_view,
     find_account,
 )
-from portal.members.invitations.revocation import describe_invitation
+from portal.members.invitations.revocation import describe_invitation, revoke_locked_invitation
 from portal.members.invitations.service import (
     get_invitee_name_error,
     require_current_member,
@@ -156,7 +156,22 @@ def grant_invited_seat(session: Session, act: Actor, row: Invitation) -> SeatVie
     if row.instead_of is not None and row.instead_of != seat.id:
         end_handed_over_seat(session, act, row.instead_of)
     log.append(session, act, "members:invitation:accepted", row.id, {"seat": seat.id})
+    _revoke_redundant_invitations(session, act, row, seat)
     return seat
+
+
+def _revoke_redundant_invitations(session: Session, act: Actor, accepted: Invitation, seat: SeatView) -> None:
+    """Revoke the person's other invitations to the company that would add nothing to *seat*."""
+    query = sa.select(Invitation).filter_by(
+        member_id=accepted.member_id,
+        email_key=accepted.email_key,
+        state=InvitationState.pending,
+        instead_of=None,
+    )
+    # Waiting could deadlock with a second acceptance, which locks its invitation before the member.
+    for other in session.scalars(query.with_for_update(skip_locked=True)).all():
+        if other.roles and set(map(Role, other.roles)) <= seat.roles:
+            revoke_locked_invitation(session, act, other)
 
 
 def decline_invitation(session: Session, act: Actor, *, token: str, reason: str) -> None:

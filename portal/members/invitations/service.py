@@ -278,6 +278,11 @@ def insert_invitation(
     )
     session.add(row)
     session.flush()
+    if by_staff:  # Inviting someone again deals with their earlier refusal.
+        declined = sa.update(Invitation).filter_by(
+            member_id=member_id, email_key=row.email_key, state=InvitationState.declined, settled_at=None
+        )
+        session.execute(declined.values(settled_at=act.at))
     log.append(session, act, "members:invitation:sent", row.id, {"member": member_id, "roles": row.roles})
     return row, token
 

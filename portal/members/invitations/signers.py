@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Final
 
@@ -62,7 +62,13 @@ def has_account(session: Session, email: str) -> bool:
 
 
 def invite_unless_seated(
-    session: Session, act: Actor, invitee: Invitee, role: Role, *, about: str | None
+    session: Session,
+    act: Actor,
+    invitee: Invitee,
+    role: Role,
+    *,
+    about: str | None,
+    keep: Collection[str] = (),
 ) -> str | None:
     """Invite a person who lacks *role* at the member, and return the id of the invitation, if any.
 
@@ -95,24 +101,29 @@ def invite_unless_seated(
     binding = about or get_invitation_binding(invitee.member_id, invitee.email, [role])
     require_permission(act, Permission.invitation_send, member_id=invitee.member_id, about=binding)
     check_roles(act, invitee.member_id, [role], for_self=person is not None and person.id == act.person_id)
-    return _invite(session, act, invitee, role)
+    return _invite(session, act, invitee, role, keep)
 
 
-def invite_viewer(session: Session, act: Actor, invitee: Invitee) -> str:
+def invite_viewer(session: Session, act: Actor, invitee: Invitee, *, keep: Collection[str] = ()) -> str:
     """Invite a signer who needs an account at Standard assurance, with the least role there is."""
     require_permission(act, Permission.invitation_send, member_id=invitee.member_id, to_look=True)
-    return _invite(session, act, invitee, Role.viewer)
+    return _invite(session, act, invitee, Role.viewer, keep)
 
 
-def invite_manager(session: Session, act: Actor, invitee: Invitee, *, about: str | None) -> str:
+def invite_manager(
+    session: Session, act: Actor, invitee: Invitee, *, about: str | None, keep: Collection[str] = ()
+) -> str:
     """Invite a signer as a manager, who can then invite a colleague. *about* replaces the step-up binding."""
     binding = about or get_invitation_binding(invitee.member_id, invitee.email, [Role.manager])
     require_permission(act, Permission.invitation_send, member_id=invitee.member_id, about=binding)
-    return _invite(session, act, invitee, Role.manager)
+    return _invite(session, act, invitee, Role.manager, keep)
 
 
-def _invite(session: Session, act: Actor, invitee: Invitee, role: Role) -> str:
-    """Create an invitation. It replaces a pending one to the same address, whose roles it keeps."""
+def _invite(session: Session, act: Actor, invitee: Invitee, role: Role, keep: Collection[str]) -> str:
+    """Create an invitation. It replaces a pending one to the same address, whose roles it keeps.
+
+    The invitations whose ids are in *keep* stay open, because the links of other letters lead to them.
+    """
     require_current_member(db.lock_row(session, Member, invitee.member_id))
     roles, authority = {role}, invitee.title
     pending = select_open_invitations(invitee.email, invitee.member_id, act.at)
@@ -120,7 +131,8 @@ def _invite(session: Session, act: Actor, invitee: Invitee, role: Role) -> str:
         if old.by_staff == act.is_staff:  # Never turn a manager's unverified statement into staff's.
             roles |= set(map(Role, old.roles))
             authority = authority or old.authority
-        revoke_locked_invitation(session, act, old)
+        if old.id not in keep:
+            revoke_locked_invitation(session, act, old)
     row, _token = insert_invitation(
         session,
         act,

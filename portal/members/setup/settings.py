@@ -14,6 +14,7 @@ from portal.core.actor import Actor, require_permission, step_up_binding, step_u
 from portal.core.assurance import Assurance
 from portal.core.permissions import Permission
 from portal.members.dto import AssociationView
+from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.models import Association
 from portal.members.registry.service import find_association, get_association
 
@@ -30,7 +31,7 @@ def change_assurance(session: Session, act: Actor, *, level: Assurance) -> bool:
     if old_level is level:
         return False
     row.settings = {**row.settings, "assurance": level.value}
-    session.flush()
+    revoke_outdated_invitations(session, act)
     log.append(
         session, act, "members:assurance:changed", "association", {"from": old_level.value, "to": level.value}
     )

@@ -37,7 +37,7 @@ from portal.core.i18n.salutations import build_salutation, join_names
 from portal.core.paths import TEMPLATES_DIR
 from portal.notifications.content.blocks import Block, Button, Code, Facts, Link, Paragraph, Quotation
 from portal.notifications.mailer import Branding, Mailer, PermanentMailError, RecipientPreferences
-from portal.notifications.outbox import COVER_NOTE, PERSONAL_LINK_KEY
+from portal.notifications.outbox import COVER_NOTE, OPENS_INVITATION_KEY, PERSONAL_LINK_KEY
 
 TEMPLATES: Final = TEMPLATES_DIR / "mail"
 LOGO_CONTENT_ID: Final = "logo@rensho.invalid"
@@ -116,6 +116,12 @@ class _TemplateHelpers:
         With *after_code*, the personal link asks for the code and continues to *path*. *is_passage* does the
         same for a passage's page, and also joins the discussion.
         """
+        if OPENS_INVITATION_KEY in values:
+            warning = msg(
+                "This link is personal, so please do not forward it. You will need to sign in or create an "
+                "account."
+            )
+            return f"{self.button(label, values[PERSONAL_LINK_KEY])}\n{warning.render(self.language)}\n"
         if after_code and PERSONAL_LINK_KEY in values:
             return self.button(label, f"{values[PERSONAL_LINK_KEY]}?next={path}")
         if is_passage and PERSONAL_LINK_KEY in values:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
@@ -14,7 +15,7 @@ from portal.core.permissions import POLICY, Permission, Role
 from portal.members import service as members
 from portal.members.invitations import signers
 from portal.signoffs.requests import links
-from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.models import CASE_ID, IS_CURRENT, SignatureRequest
 from portal.signoffs.requests.stage import Stage
 
 
@@ -52,19 +53,22 @@ def invite_as_needed(
     is_strict = stage.assurance is Assurance.strict
     signing_in = links.list_needing_sign_in(session, rows, stage)
     without_preparer = _list_without_preparer(session, rows) if act.is_staff and stage.round else ()
+    keep = _list_other_invitations(session, stage) if signing_in or without_preparer else ()
     for row in rows:
         invitee = _to_invitee(row)
         if is_strict:
             role = Role.contributor if row.for_works else Role.signatory
-            row.invitation_id = signers.invite_unless_seated(session, act, invitee, role, about=about)
+            row.invitation_id = signers.invite_unless_seated(
+                session, act, invitee, role, about=about, keep=keep
+            )
         if row.member_id in without_preparer and not row.for_works:
-            row.invitation_id = signers.invite_manager(session, act, invitee, about=about)
+            row.invitation_id = signers.invite_manager(session, act, invitee, about=about, keep=keep)
         elif not is_strict and row.id in signing_in and not signers.has_account(session, row.email):
             if not act.is_staff:
                 raise Forbidden(
                     msg("This person needs an account first. Ask the association to send the request.")
                 )
-            row.invitation_id = signers.invite_viewer(session, act, invitee)
+            row.invitation_id = signers.invite_viewer(session, act, invitee, keep=keep)
     return signing_in
 
 
@@ -76,7 +80,17 @@ def invite_if_stranded(session: Session, act: Actor, row: SignatureRequest, stag
         and not signers.is_pending(session, row.invitation_id)
         and not signers.has_account(session, row.email)
     ):
-        row.invitation_id = signers.invite_viewer(session, act, _to_invitee(row))
+        row.invitation_id = signers.invite_viewer(
+            session, act, _to_invitee(row), keep=_list_other_invitations(session, stage)
+        )
+
+
+def _list_other_invitations(session: Session, stage: Stage) -> Collection[str]:
+    """Return the ids of the invitations that the current requests of other cases open."""
+    query = sa.select(SignatureRequest.invitation_id).where(
+        SignatureRequest.invitation_id.is_not(None), IS_CURRENT, stage.campaign_id != CASE_ID
+    )
+    return set(filter(None, session.scalars(query)))
 
 
 def _list_without_preparer(session: Session, rows: Sequence[SignatureRequest]) -> Collection[str]:

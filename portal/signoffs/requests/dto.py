@@ -71,6 +71,8 @@ class LinkView:
     is_copy: bool = False
     signer_name: str = ""
     """For a colleague who is copied, the person whose signature is needed."""
+    adds_to_account: bool = False
+    """Whether the invitation that the link opens is for someone who already has an account."""
 
     @property
     def round_id(self) -> str | None:

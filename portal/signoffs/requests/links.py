@@ -226,6 +226,7 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
         assurance=stage.assurance,
         needs_sign_in=must_sign_in,
         awaits_enrolment=can_enrol,
+        adds_to_account=can_enrol and signers.has_account(session, row.email),
         letter_id=stage.letter_id,
         campaign_id=stage.campaign_id,
         subject=stage.subject,

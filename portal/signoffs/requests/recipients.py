@@ -15,11 +15,13 @@ from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import LinkRecipient
+from portal.members.invitations.signers import attach_token, is_pending
 from portal.members.registry.membership import list_former_ids, select_departed
 from portal.notifications import outbox
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Signoff
 from portal.signoffs.requests import tokens
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, is_for_round
+from portal.signoffs.requests.stage import get_request_stage
 
 CONTACT_ID: Final = "contact"
 """A placeholder request id for a member's contact email address, which has no personal link."""
@@ -37,10 +39,30 @@ class RequestedSigner(LinkRecipient):
         cls, session: Session, act: Actor, readers: Sequence[Self]
     ) -> dict[str, dict[str, str]]:
         ids = [reader.id for reader in readers if reader.id != CONTACT_ID]
-        return {
-            request_id: {outbox.PERSONAL_LINK_KEY: link.path}
-            for request_id, link in zip(ids, tokens.create_links(session, act, ids), strict=True)
-        }
+        links = dict(zip(ids, tokens.create_links(session, act, ids), strict=True))
+        secrets = {request_id: {outbox.PERSONAL_LINK_KEY: link.path} for request_id, link in links.items()}
+        for row in _list_enrolling(session, act, ids):
+            attach_token(session, act, row.invitation_id, links[row.id].token)
+            secrets[row.id][outbox.OPENS_INVITATION_KEY] = "yes"
+        return secrets
+
+
+def _list_enrolling(session: Session, act: Actor, request_ids: Sequence[str]) -> list[SignatureRequest]:
+    """Return the requests whose pending invitation a notice from the association should open.
+
+    The letter must still be open. Later emails, such as the issued letter, are likely to be forwarded, which
+    would give away the account.
+    """
+    if not request_ids or not act.is_staff:
+        return []
+    query = sa.select(SignatureRequest).where(
+        SignatureRequest.id.in_(request_ids), SignatureRequest.invitation_id.is_not(None), IS_CURRENT
+    )
+    return [
+        row
+        for row in session.scalars(query.order_by(SignatureRequest.id)).all()
+        if is_pending(session, row.invitation_id) and get_request_stage(session, row).is_open(act.at)
+    ]
 
 
 def list_round_recipients(

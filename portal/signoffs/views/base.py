@@ -33,7 +33,7 @@ from portal.signoffs.receipts.labels import CONSENT_LABELS, CONSENT_VALUE_LABELS
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
 from portal.signoffs.rounds.frame import describe_signatory_order, get_assurance, has_schedule
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
-from portal.signoffs.seat_check import needs_second_person
+from portal.signoffs.seat_check import lacks_second_person, needs_second_person
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 
@@ -89,6 +89,14 @@ def needs_colleague(round_: RoundView, permission: str) -> bool:
     """Return True if another staff user must confirm, with *permission*, what the user enters."""
     return db.read(
         needs_second_person, current_actor(), frame=round_.frame, permission=Permission(permission)
+    )
+
+
+@bp.app_template_global("lacks_colleague")
+def _lacks_colleague(round_: RoundView, permission: str) -> bool:
+    """Return True if another staff user would have to confirm what the user enters, but there is none."""
+    return db.read(
+        lacks_second_person, current_actor(), frame=round_.frame, permission=Permission(permission)
     )
 
 

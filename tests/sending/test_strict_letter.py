@@ -1,0 +1,136 @@
+"""Letters at Strict assurance, with one staff user and signers who have no account yet."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.core.assurance import Assurance
+from portal.drafting.imports.reader import import_text
+from portal.members import service as members
+from portal.members.invitations.contacts import invite_contacts
+from portal.members.setup.settings import change_assurance
+from portal.notifications.outbox import PERSONAL_LINK_KEY
+from portal.sending import service as sending
+from portal.signoffs import service as signoffs
+from portal.signoffs.emails import build_link_secret
+from portal.signoffs.requests.links import open_link
+from portal.signoffs.requests.recipients import list_letter_signers
+from portal.signoffs.rounds.extension import extend_round
+from tests.sending.link_visitor import JANE, Visitor, find_last, read_mail
+from tests.sending.review_page import site  # noqa: F401 - a fixture
+from tests.sending.test_record_answer import ACME, add_colleague
+from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure
+from tests.support.scenarios.office import LETTER, LINES
+
+ONLY_JANE = LINES.splitlines()[0]
+
+
+@pytest.fixture
+def vote(app, office):
+    configure(assurance="strict")
+    return office.send()
+
+
+def find_token():
+    return find_last(JANE, r"/sign/([\w-]+)")
+
+
+def can_enrol(token):
+    return db.read(open_link, anonymous_actor(), token=token).awaits_enrolment
+
+
+def enrol(token):
+    db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
+
+
+def start_next_letter(office):
+    imported, addressee = import_text(LETTER, markdown=True), {"names": {"en": "Treasury"}}
+    office.letter = db.run(sending.create_letter, office.staff, addressee=addressee, imported=imported)
+
+
+@pytest.mark.parametrize(
+    ("level", "has_colleague", "warns"),
+    [("strict", False, True), ("strict", True, False), ("standard", False, False)],
+)
+def test_forms_warn_only_if_nobody_can_confirm(site, office, level, has_colleague, warns):  # noqa: F811
+    configure(assurance=level)
+    vote = office.send()
+    if has_colleague:
+        add_colleague(office)
+    office.edit("fees as", "fees, as")
+    client = site.client(office.staff)
+    urls = client.application.url_map.bind("")
+    for path in (
+        urls.build("signoffs.record", {"round_id": vote.id, "member_id": office.members[ACME]}),
+        f"/rounds/{vote.id}/correct",
+        f"/drafts/{office.letter.id}/edited?as=correction",
+    ):
+        page = client.get(path)
+        assert page.status_code == 200
+        assert ("nobody else can" in page.text, "Invite a colleague" in page.text) == (warns, warns)
+
+
+def test_extension_notice_opens_invitation_and_warns_against_forwarding(app, office, vote):
+    first, later = find_token(), vote.deadline + timedelta(days=3)
+    db.run(
+        extend_round, office.staff, round_id=vote.id, deadline=later, reason="Holidays", shown=vote.deadline
+    )
+    assert "Deadline extended" in read_mail(JANE)[-1]
+    assert "do not forward" in read_mail(JANE)[-1]
+    assert "Accept invitation" in Visitor(app).follow("Set up your account").text
+    assert not can_enrol(first)
+
+
+def test_notice_after_signing_has_ended_does_not_open_invitation(office, vote):
+    signer = db.fetch(list_letter_signers, vote.letter_id, office.members.values())[office.members[ACME]]
+    secret = db.run(build_link_secret, replace(office.staff, at=vote.deadline), recipient=signer)
+    assert not can_enrol(secret[PERSONAL_LINK_KEY].removeprefix("/sign/"))
+
+
+@pytest.mark.both_databases
+@pytest.mark.parametrize("used", [0, 1])
+def test_signer_enrols_once_through_either_of_two_letters(office, vote, used):
+    first = find_token()
+    start_next_letter(office)
+    office.send()
+    tokens = first, find_token()
+    assert all(map(can_enrol, tokens))
+    enrol(tokens[used])
+    assert not any(map(can_enrol, tokens))
+
+
+def test_account_holder_accepts_invitation_of_another_company(app, office, vote):
+    first = find_token()
+    start_next_letter(office)
+    office.send(f"Delta GmbH, Jane Smith, {JANE}")
+    enrol(first)
+    visitor = Visitor(app)
+    assert "with your existing account" in visitor.text
+    assert "Sign in to accept" in visitor.follow("Continue").text
+
+
+def test_switching_to_strict_revokes_invitations_without_an_account(app, office):
+    db.run(invite_contacts, office.staff)
+    db.run(change_assurance, office.staff, level=Assurance.strict)
+    assert set(office.column("SELECT state FROM invitation")) == {"revoked"}
+
+
+def test_declined_invitation_needs_no_attention_after_a_new_one(office, vote):
+    db.run(members.decline_invitation, anonymous_actor(), token=find_token(), reason="")
+    assert db.read(members.list_invitations_needing_action, office.staff)
+    start_next_letter(office)
+    office.send()
+    assert not db.read(members.list_invitations_needing_action, office.staff)
+
+
+def test_review_mentions_accounts_only_if_a_signer_has_none(office, vote):
+    enrol(find_token())
+    start_next_letter(office)
+    terms = signoffs.RoundTerms(vote.deadline)
+    for lines, warns in ((LINES, True), (ONLY_JANE, False)):
+        checks = db.read(
+            sending.check_review, office.staff, review=office.review(lines), rule="1", terms=terms
+        )
+        assert any("need accounts" in check.located_message.render("en") for check in checks) == warns
