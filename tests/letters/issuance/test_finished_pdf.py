@@ -36,7 +36,7 @@ def test_late_signer_approves_the_whole_file_and_the_supplement_cites_it(site, t
     token = issued.send_supplement()
     response = site.app.test_client().get(f"/sign/{token}/preview.pdf")
     number = scenario.round.revision_number
-    assert f"revision-{number}.pdf" in response.headers["Content-Disposition"]
+    assert f"({number}).pdf" in response.headers["Content-Disposition"]
     approval = response.data
     assert f"Revision:{number}" in read_pages(approval)[2]
     assert "社名の掲載" in read_pages(approval)[0]
