@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Final
 
+from portal.core.errors import ValidationError
 from portal.core.i18n.salutations import PERSON_HONORIFIC, add_honorific
 from portal.drafting.imports.conventions import CONTACT, JOB_TITLE, ORGANIZATION
 from portal.drafting.imports.parts import Part
-from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.imports.reader import ImportedLetter, import_text
 from portal.sending.signers import is_japanese
 
 _PUBLIC_BODY: Final = re.compile(
@@ -63,6 +66,14 @@ def detect_addressee(imported: ImportedLetter, given: Mapping[str, Any] | None =
     return build_addressee(
         name, address, [", ".join(block) for block in other_blocks], imported.copies, *lines[:start]
     )
+
+
+def suggest_addressee(imported: ImportedLetter) -> dict[str, Any]:
+    """Return the addressee for a user to confirm. Unlike `detect_addressee`, this reads a finished PDF."""
+    if imported.pdf:
+        with suppress(ValidationError):  # A scan has no text.
+            imported = replace(import_text(imported.pdf.first_page), copies=())
+    return detect_addressee(imported)
 
 
 def _build_japanese_addressee(

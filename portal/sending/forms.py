@@ -28,7 +28,7 @@ from portal.core.permissions import Permission
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.working_copy import MAX_NOTE
-from portal.sending.addressees import build_addressee, detect_addressee
+from portal.sending.addressees import build_addressee, detect_addressee, suggest_addressee
 from portal.sending.terms import LinkChoice, Terms
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.signoffs.quorum.rules import RULE_PRESETS
@@ -74,7 +74,7 @@ class LetterForm(NewLetterForm):
     def detect_values(self, imported: ImportedLetter) -> dict[str, str]:
         """Return the letter's subject, recipients and copies. Another recipient does not get its address."""
         detected, shown, typed = (
-            detect_addressee(imported),
+            suggest_addressee(imported) if self.can_review else detect_addressee(imported),
             self.shown_values,
             (self.addressee.data or "").strip(),
         )

@@ -97,6 +97,25 @@ def test_large_file_and_described_scan_each_get_one_notice(size, text, expected)
     assert expected in notice.render("en")
 
 
+def test_recipient_is_suggested_from_the_address_block(user):
+    pdf = make_pdf(
+        "4 May 2026\n\nMs Una Pike\nDirector\nHarbour Authority\n1 Quay Street\n\n"
+        "Re: Fees\n\nDear Ms Pike,\n\nPlease keep the fees as they are."
+    )
+    user.start(start="upload", file=as_upload(pdf))
+    assert user.fields["addressee"] == "Harbour Authority"
+    assert "issued as a statement" not in user.page
+    addressee, _text = user.submit().read_letter()
+    assert (addressee["names"], addressee["person"]) == ({"en": "Harbour Authority"}, {"en": "Ms Una Pike"})
+
+
+@pytest.mark.usefixtures("same_text")
+def test_pdf_without_a_recipient_is_announced_as_a_statement(user):
+    user.start(start="upload", file=as_upload(b"%PDF"))
+    assert "issued as a statement" in user.page
+    assert user.submit(subject="Fees").read_letter()[0]["names"] == {}
+
+
 def test_hidden_text_is_quoted_and_needs_confirmation(user, monkeypatch):
     cleaned = CleanedPdf(b"%PDF", (("Re: Fees", "We pay $412."),), hidden_text=((1, "412"),))
     monkeypatch.setattr(reader, "clean_pdf", lambda _data: cleaned)

@@ -34,18 +34,33 @@ def extract_paragraphs(page: pdfium.PdfPage) -> list[str]:
 
     A paragraph ends at two of three signs: a short line, the end of a sentence, and extra space.
     """
-    text_page = _load_upright_text(page)
-    lines = [_measure_line(text_page, match) for match in _LINE.finditer(read_characters(text_page))]
-    longest = max((line.length for line in lines), default=0)
-    pitches = [abs(line.offset - following.offset) for line, following in pairwise(lines)] + [0]
-    usual_pitch = sorted(pitches)[len(pitches) // 3]  # The median is a gap if most paragraphs are short.
+    lines = _read_lines(page)
+    longest = max((line.length for line, _has_gap in lines), default=0)
     paragraphs: list[list[str]] = [[]]
-    for line, pitch in zip(lines, pitches, strict=False):
+    for line, has_gap in lines:
         paragraphs[-1].append(line.text)
-        has_gap = pitch > min(1.25 * max(usual_pitch, line.height), 2.5 * line.height)
         if (line.length < 0.8 * longest) + bool(_SENTENCE_END.search(line.text)) + has_gap >= 2:
             paragraphs.append([])
     return list(filter(None, map(join_lines, paragraphs)))
+
+
+def extract_plain_text(page: pdfium.PdfPage) -> str:
+    """Return the text of *page* with its line breaks, and a blank line wherever there is extra space."""
+    return "\n".join(
+        join_lines([line.text]) + ("\n" if has_gap else "") for line, has_gap in _read_lines(page)
+    )
+
+
+def _read_lines(page: pdfium.PdfPage) -> list[tuple[_Line, bool]]:
+    """Return each line, and whether extra space follows it."""
+    text_page = _load_upright_text(page)
+    lines = [_measure_line(text_page, match) for match in _LINE.finditer(read_characters(text_page))]
+    pitches = [abs(line.offset - following.offset) for line, following in pairwise(lines)] + [0]
+    usual_pitch = sorted(pitches)[len(pitches) // 3]  # The median is a gap if most paragraphs are short.
+    return [
+        (line, pitch > min(1.25 * max(usual_pitch, line.height), 2.5 * line.height))
+        for line, pitch in zip(lines, pitches, strict=False)
+    ]
 
 
 def read_characters(text_page: pdfium.PdfTextPage) -> str:

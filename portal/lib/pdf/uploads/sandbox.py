@@ -17,7 +17,7 @@ import pypdfium2 as pdfium
 from portal.lib.pdf.uploads import rendering
 from portal.lib.pdf.uploads.fonts import BundledFonts
 from portal.lib.pdf.uploads.hidden_text import find_hidden_text
-from portal.lib.pdf.uploads.paragraphs import extract_paragraphs, select_unprinted
+from portal.lib.pdf.uploads.paragraphs import extract_paragraphs, extract_plain_text, select_unprinted
 from portal.lib.sandbox import set_resource_limits
 
 _PAPERS: Final = {"a4": (595, 842), "letter": (612, 792)}
@@ -54,6 +54,7 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
                 hidden.append((number, " … ".join(passages)))
         if sum(len(text) for page in (*texts, descriptions) for text in page) > max_characters:
             return {"error": "text"}
+    first_page = extract_plain_text(result[0])
     original.close()  # Each document has cached a copy of its file by now.
     result.close()
     check_appendable(cleaned)
@@ -65,6 +66,7 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
         "had_signature": had_signature,
         "unprinted": select_unprinted(descriptions, texts),
         "paper": paper,
+        "first_page": first_page,
     }
 
 

@@ -60,6 +60,8 @@ class CleanedPdf:
     paper: str = ""
     hidden_text: tuple[tuple[int, str], ...] = ()
     """Page numbers, each with the text that the page contains but does not show."""
+    first_page: str = ""
+    """The first page's text with its line breaks, which separate the parts of an address."""
 
 
 def clean_pdf(data: bytes) -> CleanedPdf:
@@ -80,6 +82,7 @@ def clean_pdf(data: bytes) -> CleanedPdf:
         response["had_signature"],
         response["paper"],
         tuple(map(tuple, response["hidden_text"])),
+        response["first_page"],
     )
 
 
