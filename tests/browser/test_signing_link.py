@@ -105,3 +105,19 @@ def test_personal_link_pages_are_accessible_and_do_not_overflow(
         page.get_by_role("link", name="Back to letter").click()
         check("Review and sign")
     assert not violations, pages.format_violations(violations)
+
+
+def test_notices_about_withholding_appear_only_after_a_private_choice(
+    browser: Browser, link_url: str
+) -> None:
+    with browser.new_context() as context:
+        page = context.new_page()
+        page.goto(link_url)
+        page.locator("form:has([name=naming])").evaluate(
+            "(form, html) => form.insertAdjacentHTML('afterbegin', html)",
+            '<p class="only-unnamed">Name</p><p class="only-unlisted">Works</p>',
+        )
+        notices = page.locator("p.only-unnamed:visible, p.only-unlisted:visible")
+        expect(notices).to_have_count(0)
+        page.get_by_label("Do not name us").check()
+        expect(notices).to_have_count(2)
