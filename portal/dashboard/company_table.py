@@ -33,9 +33,10 @@ from portal.sending.matching import get_name_keys
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
+from portal.signoffs.models import APPROVALS, Decision
 from portal.signoffs.requests import overview
 from portal.signoffs.requests.signer_fields import list_status_details
-from portal.signoffs.rounds.earlier_signers import find_earlier_signatures
+from portal.signoffs.rounds.earlier_signers import find_earlier_answers
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.web.components.table_view import TableListing
@@ -43,6 +44,11 @@ from portal.web.components.tables import TablePage, get_page_bounds
 from portal.works import service as works
 
 Contacts = Mapping[str, LastContact]
+_EARLIER_ANSWER_LABELS = {
+    Decision.decline: msg("Declined earlier"),
+    Decision.abstain: msg("Abstained earlier"),
+    Decision.withdraw: msg("Withdrew earlier"),
+}
 
 
 @dataclass(frozen=True)
@@ -105,43 +111,47 @@ def load_rows(
     unsigned = {}
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
         unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
-    outdated = _label_outdated_signatures(session, round_, page.rows, latest) if round_ else {}
+    outdated = _find_outdated_answers(session, round_, page.rows, latest) if round_ else {}
     former_ids = list_former_ids(session)
     return listing.with_page(page), tuple(
         CompanyRow(
             line,
             contacts[member_id],
-            outdated.get(member_id) or filters.ANSWER_LABELS[filters.get_answer(line, contacts[member_id])],
+            _label_outdated_answer(*outdated[member_id])
+            if member_id in outdated
+            else filters.ANSWER_LABELS[filters.get_answer(line, contacts[member_id])],
             answers.get(member_id),
             added_at.get(member_id),
             submissions.get(member_id),
             member_id in unsigned,
             late_rounds.get(member_id),
-            member_id in outdated,
+            member_id in outdated and outdated[member_id][0] in APPROVALS,
             member_id in former_ids,
         )
         for member_id, line in zip(ids, page.rows, strict=True)
     )
 
 
-def _label_outdated_signatures(
+def _find_outdated_answers(
     session: Session,
     view: signoffs.RoundView,
     lines: Sequence[BoardRow],
     latest: Mapping[str, signoffs.SignoffView],
-) -> dict[str, tuple[LazyMessage, str]]:
-    """Return the label and tone for each company whose signature a new round or a correction left behind."""
-    has_text_changed = find_earlier_signatures(session, view) | {
-        member_id: True
+) -> dict[str, tuple[Decision, bool]]:
+    """Return each decision that a new round or a correction left behind, and whether the text has changed."""
+    earlier = find_earlier_answers(session, view) | {
+        member_id: (answer.decision, True)
         for member_id, answer in latest.items()
-        if answer.approves and answer.text != view.revision_digest
+        if answer.text != view.revision_digest
     }
     missing = {line.member_id for line in lines if line.is_missing and line.takes_part is not False}
-    return {
-        member_id: (msg("Signed the earlier text") if has_changed else msg("Signed before resending"), "wait")
-        for member_id, has_changed in has_text_changed.items()
-        if member_id in missing
-    }
+    return {member_id: answer for member_id, answer in earlier.items() if member_id in missing}
+
+
+def _label_outdated_answer(decision: Decision, has_changed: bool) -> tuple[LazyMessage, str]:
+    if decision in APPROVALS:
+        return msg("Signed the earlier text") if has_changed else msg("Signed before resending"), "wait"
+    return _EARLIER_ANSWER_LABELS[decision], "plain"
 
 
 def load_all_companies(

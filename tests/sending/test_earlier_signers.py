@@ -83,3 +83,15 @@ def test_correction_outdates_only_the_signature_that_did_not_allow_it(site):  # 
     answers = read_answers(site.app, scenario, scenario.round)
     assert ["Signed the earlier text" in answer for answer in answers] == [True, False, False]
     assert db.read(list_earlier_signers, scenario.staff, view=scenario.round) == []
+
+
+def test_status_reports_other_answers_from_an_earlier_round(site):  # noqa: F811
+    scenario, deadline = site.scenario, site.scenario.staff.at + timedelta(days=14)
+    first = scenario.open(rule="1", deadline=deadline)
+    scenario.sign(0)
+    scenario.withdraw(0)
+    scenario.sign(1, signoffs.Decision.decline, reason="Too soon.")
+    scenario.sign(2, signoffs.Decision.abstain)
+    db.run(signoffs.cancel_round, scenario.staff, round_id=first.id, reason="Early.")
+    answers = read_answers(site.app, scenario, scenario.open(deadline=deadline))
+    assert answers == ["Withdrew earlier", "Declined earlier", "Abstained earlier"]

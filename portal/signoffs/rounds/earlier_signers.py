@@ -1,4 +1,4 @@
-"""Find the companies whose signature a revision has left behind."""
+"""Find the companies whose answer a revision has left behind."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.signoffs.dto import RollLine, RoundView
-from portal.signoffs.models import APPROVALS, Round, Signoff
+from portal.signoffs.models import APPROVALS, Decision, Round, Signoff
 from portal.signoffs.rounds.signed_names import get_signed_roll
 
 
@@ -21,16 +21,25 @@ def list_earlier_signers(session: Session, act: Actor, *, view: RoundView) -> li
 
 
 def find_earlier_signatures(session: Session, view: RoundView) -> dict[str, bool]:
-    """Map each member whose last answer was to sign in an earlier round to whether the text has changed.
+    """Map each member that signed, among `find_earlier_answers`, to whether the text has changed."""
+    return {
+        member_id: has_changed
+        for member_id, (decision, has_changed) in find_earlier_answers(session, view).items()
+        if decision in APPROVALS
+    }
+
+
+def find_earlier_answers(session: Session, view: RoundView) -> dict[str, tuple[Decision, bool]]:
+    """Map each member that last answered in an earlier round to its decision and whether the text changed.
 
     The caller checks access.
     """
     rows = _query_decisions(session, view.letter_id, view.number) if view.number > 1 else ()
     latest = {row.member_id: row for row in rows}
     return {
-        member_id: row.revision_id != view.revision_id
+        member_id: (row.decision, row.revision_id != view.revision_id)
         for member_id, row in latest.items()
-        if row.decision in APPROVALS and row.number < view.number
+        if row.number < view.number
     }
 
 
