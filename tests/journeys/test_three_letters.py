@@ -219,7 +219,6 @@ def run_late_letter(journey, secretary, app):
     secretary.press("Extend deadline")
     secretary.see("1 of 3 signed")
 
-    journey.mail.take(HARBOUR.email, "Answers already given remain valid.")
     for company in (NORTHGATE, DELTA):
         user = open_request(journey, company, f"Deadline extended: {LATE}")
         user.see(REASON)

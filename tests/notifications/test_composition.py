@@ -86,7 +86,13 @@ def make_logo():
     return data.getvalue()
 
 
-def test_extension_email_suits_companies_that_have_answered(compose):
+@pytest.mark.parametrize("stale", [True, False])
+def test_correction_email_gives_the_deadline_to_those_who_must_sign_again(compose, stale):
+    body = get_body(compose("signoffs/corrected", reason="Typo", waits=False, approves=True, stale=stale))
+    assert ("Deadline" in body) is stale
+
+
+def test_extension_email_links_to_the_letter(compose):
     body = get_body(compose("signoffs/extended", earlier="2026-12-11T08:00:00.000000Z", reason="Holidays"))
     assert f"View letter:\n{SIGN_URL}\n" in body
     assert "revision" not in body

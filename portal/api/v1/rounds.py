@@ -229,7 +229,7 @@ def get_round(session: Session, act: Actor, round_id: Id) -> Round:
 
 @api.route("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote’s deadline"))
 def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if_match: IfMatch) -> Round:
-    """Extend the deadline and notify everyone on the roll."""
+    """Extend the deadline and notify the members that have yet to answer."""
     current = get_round(session, act, round_id)
     if_match.require(current)
     return _serialize_round(

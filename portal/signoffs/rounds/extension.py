@@ -20,7 +20,7 @@ from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationE
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.signoffs import emails
+from portal.signoffs import emails, tally
 from portal.signoffs.dto import DeadlineExtension, RoundView
 from portal.signoffs.models import DeadlineChange, Round, RoundState, Visibility
 from portal.signoffs.preconditions import MAX_REASON
@@ -35,7 +35,7 @@ VISIBILITY_ORDER: Final = (Visibility.names, Visibility.counts, Visibility.nothi
 def extend_round(
     session: Session, act: Actor, *, round_id: str, deadline: datetime, reason: str, shown: datetime
 ) -> RoundView:
-    """Extend an open round's deadline and notify every member on the roll.
+    """Extend an open round's deadline and notify the members that have yet to answer.
 
     *deadline* must be timezone-aware. *shown* is the deadline that was displayed. The round's lock prevents a
     race condition with the worker, which either closes the round first or sees the new deadline.
@@ -59,13 +59,17 @@ def extend_round(
     require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason, act=act)
     change = store_extension(session, act, row, deadline, reason, person_id=act.person_id)
     view = build_round_view(session, row)
+    answered = {
+        *tally.current_signoffs(session, row.id, act.at),
+        *tally.get_pending_approvals(session, row.id, act.at),
+    }
     emails.notify_members(
         session,
         act,
         template="signoffs/extended",
         round_=view,
         about=f"{change.number}:",
-        member_ids=list_roll_member_ids(session, row.id),
+        member_ids=[key for key in list_roll_member_ids(session, row.id) if key not in answered],
         context={"earlier": format_evidence_time(change.earlier), "reason": reason},
     )
     return view

@@ -45,7 +45,7 @@ def extend(round_id: str) -> ResponseReturnValue:
                     reason=form.reason.data or "",
                     shown=_parse_displayed_deadline(form.shown.data),
                 )
-                message = msg("Deadline extended. All eligible members will be notified.")
+                message = msg("Deadline extended. Companies that have not answered will be notified.")
                 return flash_and_redirect(message, "signoffs.show", round_id=round_id)
     form.shown.data = view.deadline.isoformat()
     page = render_template(

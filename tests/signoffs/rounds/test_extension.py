@@ -53,7 +53,7 @@ def column(sql):
         return list(session.scalars(sa.text(sql)))
 
 
-def test_extending_deadline_is_logged_and_emailed_to_whole_roll(scenario):
+def test_extending_deadline_is_logged_and_emailed_to_those_yet_to_answer(scenario):
     scenario.open()
     scenario.sign(0)
     assert extend(scenario).deadline == LATER
@@ -64,8 +64,8 @@ def test_extending_deadline_is_logged_and_emailed_to_whole_roll(scenario):
     assert (first.earlier, first.later, first.reason) == (DEADLINE, LATER, "Two boards meet next week.")
     assert (second.earlier, second.later) == (LATER, scenario.now().deadline)
     recipients = column("SELECT recipient FROM message WHERE template = 'signoffs/extended' ORDER BY id")
-    assert len(recipients) == 6  # One per member and change, even if the member has answered.
-    assert len(set(recipients)) == 3
+    assert len(recipients) == 4  # One per change for each member that has not answered.
+    assert len(set(recipients)) == 2
     assert len(column("SELECT kind FROM log_entry WHERE kind = 'signoffs:round:extended'")) == 2
     scenario.sign(1, at=DEADLINE + timedelta(days=1))  # After the original deadline.
 
