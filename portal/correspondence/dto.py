@@ -66,6 +66,7 @@ class DeliveryView:
     subject: str | None = None
     cover_note: str | None = None
     void_reason: str | None = None
+    is_public_edition: bool = False
 
 
 @dataclass(frozen=True)
@@ -177,6 +178,7 @@ def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberA
         row.subject if act.is_staff else None,
         row.cover_note if act.is_staff else None,
         row.void_reason,
+        act.is_staff and bool(row.is_public_edition),
     )
 
 

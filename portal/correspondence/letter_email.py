@@ -43,6 +43,7 @@ from portal.letters.installation import Installation
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.v5.conventions import format_date, is_american
 from portal.letters.record.editions import is_confidential
+from portal.letters.record.schema import EditionKind
 from portal.letters.register.addenda import LetterAddenda
 from portal.notifications import headers, outbox
 from portal.notifications.content.composition import MAX_ATTACHMENT_BYTES
@@ -62,11 +63,12 @@ class LetterEmail:
     cc: Sequence[str] = ()
     subject: str | None = None
     note: str | None = None
+    edition: EditionKind = EditionKind.addressee
 
 
 @dataclass(frozen=True)
 class Enclosure:
-    """The recipient edition of a letter or supplement. ``size`` is in bytes."""
+    """One edition of a letter or supplement. ``size`` is in bytes."""
 
     issue_id: str
     file: outbox.MailAttachment
@@ -90,11 +92,13 @@ class EmailDraft:
     earlier: tuple[DeliveryView, ...]
     is_rehearsal: bool
     has_mail_server: bool
+    edition: EditionKind = EditionKind.addressee
 
     @property
     def version(self) -> str:
         """A value that changes when someone else sends the letter or the attachments change."""
-        return f"{len(self.earlier)}:{','.join(enclosure.issue_id for enclosure in self.enclosures)}"
+        issue_ids = ",".join(enclosure.issue_id for enclosure in self.enclosures)
+        return f"{len(self.earlier)}:{self.edition}:{issue_ids}"
 
     @property
     def size_error(self) -> Conflict | None:
@@ -108,11 +112,18 @@ class EmailDraft:
         return Conflict(message) if size > MAX_ATTACHMENT_BYTES else None
 
 
-def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installation) -> EmailDraft:
+def build_draft(
+    session: Session,
+    act: Actor,
+    *,
+    issue_id: str,
+    house: Installation,
+    edition: EditionKind = EditionKind.addressee,
+) -> EmailDraft:
     """Return the default email for a letter. Raise `Conflict` unless the letter is in force."""
     require_permission(act, Permission.delivery_record)
     issue = get_correspondence_issue(session, act, issue_id=issue_id)
-    addenda = _require_in_force(session, act, issue)
+    addenda = _require_in_force(session, act, issue, edition)
     record = issue.editions[0].projection
     preferred = record.get("presentation", {}).get("recipient_language") or record.get("prevails")
     language = match_language(preferred or record["languages"][0]) or SOURCE_LANGUAGE
@@ -131,17 +142,19 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
         subject=multilingual_message(record["subject"]),
         reference=issue.reference,
     )
+    enclosures = tuple(_build_enclosure(one, edition) for one in (issue, *supplements))
     settings = house.current().settings
     draft = EmailDraft(
         issue=issue,
         language=language,
         to="",
         subject=headers.shorten_subject(subject.render(language)),
-        note=_build_cover_note(record, addenda, language),
-        enclosures=tuple(map(_build_enclosure, (issue, *supplements))),
+        note=_build_cover_note(record, addenda, language, enclosures),
+        enclosures=enclosures,
         earlier=tuple(build_delivery_view(act, row) for row in rows),
         is_rehearsal=record["rehearsal"] or settings.rehearsal,
         has_mail_server=settings.mail != "inbox",
+        edition=edition,
     )
     on_record = campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email")
     addresses = [on_record] if on_record else _list_last_addresses(session, issue)
@@ -166,22 +179,26 @@ def _list_last_addresses(session: Session, issue: IssueView) -> list[str]:
     return list(dict.fromkeys(last))
 
 
-def _require_in_force(session: Session, act: Actor, issue: IssueView) -> LetterAddenda:
+def _require_in_force(
+    session: Session, act: Actor, issue: IssueView, edition: EditionKind = EditionKind.addressee
+) -> LetterAddenda:
     """Return the addenda. Raise `Conflict` unless the letter, and any that it supplements, is in force."""
     letters.require_in_force(issue)
-    addenda = letters.get_addenda(session, act, issue_id=issue.id, name="addressee")
+    addenda = letters.get_addenda(session, act, issue_id=issue.id, name=edition)
     if not addenda.stands:
         raise Conflict(msg("%(reference)s is no longer in effect.", reference=issue.supplements))
     return addenda
 
 
-def _build_enclosure(issue: IssueView) -> Enclosure:
-    edition = next(edition for edition in issue.editions if edition.edition == "addressee")
+def _build_enclosure(issue: IssueView, kind: EditionKind) -> Enclosure:
+    edition = next(edition for edition in issue.editions if edition.edition == kind)
     file = outbox.MailAttachment(build_file_name(edition.projection), "application/pdf", edition.file_digest)
     return Enclosure(issue.id, file, edition.size, is_confidential(edition.projection))
 
 
-def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, language: str) -> str:
+def _build_cover_note(
+    record: Mapping[str, Any], addenda: LetterAddenda, language: str, enclosures: Sequence[Enclosure]
+) -> str:
     company, person = (
         get_localized_text(record["addressee"].get(key), language) for key in ("names", "person")
     )
@@ -212,6 +229,9 @@ def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, languag
             day=format_date(letter, day, language) if is_american(letter) else lazy_date(day),
             reference=record["reference"],
         ),
+        msg("This edition may include names or details that are not public. Please do not publish it.")
+        if any(enclosure.is_confidential for enclosure in enclosures)
+        else None,
         *addenda.omit_name_removals().list_messages(withdrawals=True),
         msg("You can verify that the letter is genuine at:\n%(url)s", url=record["verify_url"]),
         msg("Kind regards,"),
@@ -235,7 +255,7 @@ def send_letter(
     """
     require_permission(act, Permission.delivery_record)
     campaigns.lock_campaign(session, letters.get_issue(session, act, issue_id).campaign_id)
-    draft = build_draft(session, act, issue_id=issue_id, house=house)
+    draft = build_draft(session, act, issue_id=issue_id, house=house, edition=email.edition)
     if draft.size_error:
         raise draft.size_error
     if seen not in {None, draft.version}:
@@ -323,6 +343,7 @@ def _queue_copy(
             message_key=key,
             is_copy=address in context["cc"],
             subject=context["subject"],
+            is_public_edition=draft.edition is EditionKind.public,
             cover_note=context["note"],
         )
         for enclosure in draft.enclosures

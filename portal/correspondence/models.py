@@ -128,6 +128,9 @@ class Delivery(Base):
     is_copy: Mapped[bool | None] = mapped_column(comment="true for a Cc address")
     subject: Mapped[str | None] = mapped_column(sa.Text, comment="as sent in the portal's email")
     cover_note: Mapped[str | None] = mapped_column(sa.Text, comment="as sent in the portal's email")
+    is_public_edition: Mapped[bool | None] = mapped_column(
+        comment="true if the portal emailed the public edition"
+    )
     void_reason: Mapped[str | None] = _map_void_reason(id)  # noqa: A003 - the column
 
 

@@ -352,7 +352,9 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     assert b'"decision": "withdraw"' in files[f"{reference}/association/answers/{withdrawal.id}.json"]()
     assert files[f"{reference}/association/answers/{withdrawal.id}.pdf"]().startswith(b"%PDF")
     email = files[f"{reference}/association/cover-email-1.txt"]().decode()
-    assert re.search(r"To: legal@labs.example\n.*\nStatus: .+\n\nPlease read this.", email)
+    assert re.search(
+        r"To: legal@labs.example\n.*\nEdition: recipient\nStatus: .+\n\nPlease read this.", email
+    )
     assert f"[Voided: Wrong case] Response to {reference}" in chronology
     (mandate,) = json.loads(files["mandates.json"]())
     assert mandate["evidence"]["person"]["id"] == issued.member(0).person_id

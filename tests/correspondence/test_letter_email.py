@@ -425,3 +425,23 @@ def test_api_sends_once_and_needs_send_scope_to_send_or_record_a_delivery(office
         (item["to_text"], item["state"], item["is_copy"]) for item in call(read, "deliveries").json["items"]
     ]
     assert listed == [(TO, "queued", False), (CC, "queued", True), ("Front desk", "dispatched", False)]
+
+
+def test_public_edition_can_be_emailed_and_stays_the_default(office):
+    path = f"{office.path}?edition=public"
+    assert path in office.client.get(office.path).text
+    assert "do not publish" in office.open_form()["note"]
+    office.relay.replies[f"RCPT TO:<{CC}>"] = "550 5.7.1 blocked"
+    office.send(CC)
+    office.work()
+
+    form = office.open_form(path) | {"to": TO}
+    assert "do not publish" not in form["note"]
+    assert "Nothing was sent" in office.client.post(office.path, data=form).text
+    office.client.post(path, data=form)
+    office.work()
+    (attachment,) = office.received()[0].iter_attachments()
+    (public,) = (edition for edition in office.letter.editions if edition.edition == "public")
+    assert attachment.get_content() == office.house.files.get(public.file_digest)
+    assert "Public edition" in office.read(f"/deliveries/{office.correspondence().deliveries[-1].id}")
+    assert "The public edition is attached" in office.read(office.path)

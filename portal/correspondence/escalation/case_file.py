@@ -164,6 +164,7 @@ def _format_cover_email(email: DeliveryView, zone: ZoneInfo, language: str) -> s
         f"Date: {email.prepared_at.astimezone(zone):%Y-%m-%d %H:%M %z}\n"
         f"{'Cc' if email.is_copy else 'To'}: {email.to_text}\n"
         f"Subject: {email.subject}\n"
+        f"Edition: {'public' if email.is_public_edition else 'recipient'}\n"
         f"Status: {state.render(language)}\n\n"
         f"{email.cover_note}\n"
     )

@@ -24,6 +24,7 @@ from portal.correspondence.views.base import (
 )
 from portal.identity import service as identity
 from portal.letters.dto import IssueView
+from portal.letters.record.schema import EditionKind
 from portal.notifications import mailer
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -61,10 +62,11 @@ def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
 def send(issue_id: str) -> ResponseReturnValue:
     """Show the email as it will arrive, and send it."""
     act, installation = current_actor(), current_installation().current()
-    draft = db.read(letter_email.build_draft, act, issue_id=issue_id, house=installation)
+    edition = _choose_edition(issue_id)
+    draft = db.read(letter_email.build_draft, act, issue_id=issue_id, house=installation, edition=edition)
     form = forms.LetterEmailForm(data=_get_email_defaults(draft))
     email = letter_email.LetterEmail(
-        [form.to.data or ""], [form.cc.data or ""], form.subject.data, form.note.data
+        [form.to.data or ""], [form.cc.data or ""], form.subject.data, form.note.data, edition
     )
     result = submit_form(
         form,
@@ -99,11 +101,23 @@ def send(issue_id: str) -> ResponseReturnValue:
     return flash_and_redirect(message, "signoffs.show", round_id=draft.issue.round_id)
 
 
+def _choose_edition(issue_id: str) -> EditionKind:
+    """Return the edition in the URL. By default, a letter once emailed in the public edition stays in it."""
+    if "edition" in request.args:
+        is_public = request.args["edition"] != EditionKind.addressee
+    else:
+        is_public = any(delivery.is_public_edition for delivery in get_letter_deliveries(issue_id).deliveries)
+    return EditionKind.public if is_public else EditionKind.addressee
+
+
 def _get_email_defaults(draft: letter_email.EmailDraft) -> dict[str, str | None]:
     """After a failure, start from that email, so that only the address needs correcting."""
     latest = [delivery for delivery in draft.earlier if delivery.prepared_at == draft.earlier[-1].prepared_at]
     if failed := next((delivery for delivery in latest if delivery.subject and delivery.failed_at), None):
-        return {"to": failed.to_text, "subject": failed.subject, "note": failed.cover_note}
+        # The recipient edition's note may name companies that the public edition omits.
+        is_same_edition = failed.is_public_edition == (draft.edition is EditionKind.public)
+        note = failed.cover_note if is_same_edition else draft.note
+        return {"to": failed.to_text, "subject": failed.subject, "note": note}
     return {"to": draft.to, "subject": draft.subject, "note": draft.note}
 
 
