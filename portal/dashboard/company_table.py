@@ -69,6 +69,14 @@ class CompanyRow:
     """Whether the company has yet to replace a signature that no longer counts."""
     has_left: bool = False
 
+    @property
+    def answered_by_other(self) -> str:
+        """The name of whoever answered in the portal, unless that is the signer whom the row shows."""
+        if self.signoff is None or self.signoff.recorded or self.signoff.voided:
+            return ""
+        name = self.signoff.answered_by
+        return "" if any(signer.name == name for signer in self.contact.signers[:1]) else name
+
 
 def get_table_status(
     session: Session, act: Actor, campaign_id: str, letter_id: str | None, round_id: str | None

@@ -195,7 +195,8 @@ def _describe_field_moves(duplicate: Member, survivor: Member, removed: set[str]
 
 
 def _describe_people_moves(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
-    rows = _list_active_seats(session, duplicate.id)
+    ending = merging.find_removed_users(session, duplicate, merging.find_removed_addresses(session, survivor))
+    rows = [row for row in _list_active_seats(session, duplicate.id) if row not in ending.values()]
     names = get_person_names(session, (row.person_id for row in rows))
     messages = [
         msg("User %(name)s (keeps the same roles and must sign in again)", name=names[row.person_id])

@@ -9,6 +9,7 @@ from typing import Any
 from portal import db
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
+from portal.core.errors import Conflict
 from portal.identity.people.service import PERSON_RENAMED_JOB
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.members import service as members
@@ -77,7 +78,11 @@ def _handle_member_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
 
 
 def _handle_access_ended(act: Actor, payload: Mapping[str, Any]) -> None:
-    if member_id := db.run(endings.settle_queued_ending, act, payload):
+    try:
+        member_id = db.run(endings.settle_queued_ending, act, payload)
+    except Conflict:  # The contact cannot be invited, for example because their seat has another role.
+        member_id = db.run(endings.settle_queued_ending, act, {**payload, "confirmed_contact": None})
+    if member_id:
         # A new signer has not been asked to confirm a corrected name.
         _handle_member_renamed(act, {"member_id": member_id})
 

@@ -27,7 +27,7 @@ from portal.signoffs.requests.endings import settle_ending
 
 @dataclass(frozen=True)
 class Passing:
-    """The cases to pass on. ``about`` is the binding of the step-up proof that an invitation may need."""
+    """The cases to pass on. ``about`` is the binding of the step-up proof that changing roles needs."""
 
     campaign_ids: Collection[str]
     about: str
@@ -46,7 +46,9 @@ def correct_person(
     if is_new_address and old.name and person.name != old.name and person.title == old.title:
         person = replace(person, title="")  # It is someone else, and the form showed the leaver's title.
     was_invited = entry.is_contact and has_contact_invitation(session, member_id)
-    people.correct_person(session, act, member_id=member_id, email=old.email, person=person)
+    people.correct_person(
+        session, act, member_id=member_id, email=old.email, person=person, about=passing.about
+    )
     if not is_new_address:
         holders.correct_details(session, member_id, old, person)
         return
@@ -62,7 +64,7 @@ def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str
     successor = people.clean_person(passing.successor) if passing.successor else None
     if successor and address_key(successor.email) == entry.key:
         raise ValidationError([FieldError("email", msg("Enter a different email address."))])
-    people.remove_person(session, act, member_id=member_id, email=entry.person.email)
+    people.remove_person(session, act, member_id=member_id, email=entry.person.email, about=passing.about)
     if successor and entry.is_signer:
         people.choose_signer(session, act, member_id=member_id, person=successor)
     _settle(session, act, member_id, entry, replace(passing, successor=successor))

@@ -25,6 +25,7 @@ from portal.dashboard.views.base import bp
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.invitations.revocation import can_join_without_account
+from portal.members.people.access import needs_step_up
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import add_colleague
 from portal.signoffs.requests.accounts import has_two_person_rule
@@ -42,7 +43,7 @@ _NOBODY: Final = "nobody"
 
 
 class _PersonForm(StepUpForm):
-    """A person, and the letters to pass on. Only an invitation with a role needs the step-up."""
+    """A person, and the letters to pass on. Only giving or ending a role needs the step-up."""
 
     permission = Permission.invitation_send
     typed = ("email", "successor")
@@ -59,8 +60,8 @@ class _PersonForm(StepUpForm):
         option_widget=CheckboxInput(),
         validate_choice=False,  # A case that has changed since the page was shown is left alone.
     )
-    invites = False
-    """Whether saving may invite someone to a role."""
+    changes_roles = False
+    """Whether saving may invite someone to a role, or end one."""
 
     @property
     def person(self) -> CompanyPerson:
@@ -74,10 +75,10 @@ class _PersonForm(StepUpForm):
         if not self.is_submitted():
             self.cases.data = [stage.campaign_id for stage in stages]
         levels = {stage.assurance for stage in stages if stage.is_open(act.at)}
-        self.invites = Assurance.strict in levels or (bool(levels) and db.fetch(has_two_person_rule))
+        self.changes_roles = Assurance.strict in levels or (bool(levels) and db.fetch(has_two_person_rule))
 
     def get_actor(self) -> Actor:
-        return self.verify_step_up() if self.invites else current_actor()
+        return self.verify_step_up() if self.changes_roles else current_actor()
 
     def get_passing(self, successor: CompanyPerson | None = None) -> changes.Passing:
         return changes.Passing(self.cases.data or (), self.about, successor)
@@ -107,7 +108,8 @@ def correct_person(member_id: str) -> ResponseReturnValue:
     form, others = _PersonForm(data=asdict(entry.person)).bind_to(entry.id), _get_others(people, entry)
     form.successor.choices = [(_TYPED, _l("This person, at the new address")), *_list_choices(others)]
     form.offer_cases([held.stage for held in entry.cases])
-    form.invites = form.invites or (entry.is_contact and not db.fetch(can_join_without_account))
+    form.changes_roles |= db.fetch(needs_step_up, member_id, entry.person.email)
+    form.changes_roles |= entry.is_contact and not db.fetch(can_join_without_account)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):
             db.run(
@@ -135,6 +137,7 @@ def remove_person(member_id: str) -> ResponseReturnValue:
         default = next((other.id for other in people if other.is_signer and other.id in others), _NOBODY)
         form.successor.data = None if entry.is_signer else default
     form.offer_cases([held.stage for held in entry.cases])
+    form.changes_roles |= db.fetch(needs_step_up, member_id, entry.person.email)
     if form.validate_on_submit():
         successor = form.person if form.successor.data == _TYPED else others.get(form.successor.data)
         with form.catch_errors(PortalError, excluding=NotFound):

@@ -124,8 +124,10 @@ class MemberImportForm(Form):
             raise ValidationError(_l("Either paste a list or choose a file."))
 
 
-class ConfirmMemberImportForm(Form):
+class ConfirmMemberImportForm(StepUpForm):
     """Confirmation of an import. It resubmits the whole file, because the server stores nothing."""
+
+    permission = Permission.invitation_send
 
     table = HiddenField(validators=[InputRequired()])
     shown = HiddenField()

@@ -12,26 +12,45 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Actor
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.ids import new_id
+from portal.core.permissions import Permission
+from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.jobs import queue
 from portal.members.invitations.revocation import revoke_locked_invitation
 from portal.members.merged_entries import list_with_merged
-from portal.members.models import EndedAccess, Invitation, InvitationState
+from portal.members.models import EndedAccess, Invitation, InvitationState, Member, Seat
+from portal.members.seats.ending import end_locked_seat
 
 ACCESS_ENDED_JOB: Final = "signoffs.settle_ended_access"
 
 
 def end_access(
-    session: Session, act: Actor, member_id: str, email: str, *, pass_to_contact: bool = False
+    session: Session,
+    act: Actor,
+    member_id: str,
+    email: str,
+    *,
+    pass_to_contact: bool = False,
+    about: str | None = None,
 ) -> None:
     """End the address's links, codes, code sessions and invitations for the company, in every case.
 
-    Its account, if any, is not affected, and it can be sent new requests. With *pass_to_contact*, the worker
-    gives the letters for which it was the signer to whoever is then the company's contact. The caller must
-    check permissions.
+    It can be sent new requests. With *pass_to_contact*, the worker gives the letters for which it was the
+    signer to whoever is then the company's contact. The caller must check the permission to edit members.
+
+    Pages pass *about*, the binding of their step-up, and the address's seat at the company then ends too.
+    If `needs_step_up`, that raises `StepUpRequiredError` without a proof. The one proof also covers inviting
+    the successor. An API token cannot give a proof, so without *about* the seat stays.
     """
+    confirmed_contact = None
+    if about is not None and needs_step_up(session, member_id, email):
+        require_permission(act, Permission.seat_manage, member_id=member_id, to_look=True)
+        require_permission(act, Permission.invitation_send, member_id=member_id, about=about)
+        confirmed_contact = get_contact_binding(session, member_id)
+        if seat := find_seat(session, member_id, email, lock=True):
+            end_locked_seat(session, act, seat)
     key, member_ids = address_key(email), list_with_merged(session, member_id)
     endings = [EndedAccess(id=new_id(), member_id=entry, email_key=key, at=act.at) for entry in member_ids]
     session.add_all(endings)
@@ -42,9 +61,33 @@ def end_access(
     for invitation in session.scalars(invitations.with_for_update()).all():
         revoke_locked_invitation(session, act, invitation)
     ending_id = endings[0].id
-    payload = {"ending_id": ending_id, "pass_to_contact": pass_to_contact, "by": act.person_id}
+    payload = {
+        "ending_id": ending_id,
+        "pass_to_contact": pass_to_contact,
+        "by": act.person_id,
+        "confirmed_contact": confirmed_contact,
+    }
     queue.enqueue_job(session, ACCESS_ENDED_JOB, f"{ACCESS_ENDED_JOB}:{ending_id}", payload, act.at)
     log.append(session, act, "members:access:ended", member_id, {"ending": ending_id})
+
+
+def needs_step_up(session: Session, member_id: str, email: str) -> bool:
+    """Return True if the address has a seat to end, or was invited to a role that a successor may need."""
+    offered = sa.select(Invitation.roles).filter_by(member_id=member_id, email_key=address_key(email))
+    return bool(find_seat(session, member_id, email)) or any(session.scalars(offered).all())
+
+
+def find_seat(session: Session, member_id: str, email: str, *, lock: bool = False) -> Seat | None:
+    """Return the active seat at the member of the account with this address, if any."""
+    person = identity.find_person(session, email)
+    query = sa.select(Seat).filter_by(member_id=member_id, person_id=person and person.id, ended_at=None)
+    return session.scalar(query.with_for_update() if lock else query)
+
+
+def get_contact_binding(session: Session, member_id: str) -> str:
+    """Return a digest of the member's contact, so that a step-up for one contact serves no later one."""
+    member = session.get_one(Member, member_id)
+    return step_up_binding(member_id, member.contact_email, member.contact_name, member.contact_title)
 
 
 def has_ended(

@@ -9,9 +9,10 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
 from portal.identity.people.email_addresses import address_key
 from portal.members.merge_plan import MergePlan
-from portal.members.models import Colleague, EndedAccess, Member
-from portal.members.people.access import end_access
+from portal.members.models import Colleague, EndedAccess, Member, Seat
+from portal.members.people.access import end_access, find_seat
 from portal.members.people.colleagues import MAX_COLLEAGUES
+from portal.members.seats.ending import end_locked_seat
 
 
 def find_removed_addresses(session: Session, survivor: Member) -> set[str]:
@@ -20,11 +21,17 @@ def find_removed_addresses(session: Session, survivor: Member) -> set[str]:
     return ended - {address_key(survivor.contact_email), *_load_colleagues(session, survivor)}
 
 
+def find_removed_users(session: Session, duplicate: Member, removed: set[str]) -> dict[str, Seat]:
+    """Return the duplicate's seats that end instead of moving, by the key of their *removed* address."""
+    return {key: seat for key in sorted(removed) if (seat := find_seat(session, duplicate.id, key))}
+
+
 def plan_colleague_merge(session: Session, duplicate: Member, survivor: Member) -> MergePlan:
     """Say which colleagues move, and which of the duplicate's people stay removed."""
     removed = find_removed_addresses(session, survivor)
     moving = _list_moving(session, duplicate, survivor, removed)
     emails = [duplicate.contact_email, *(row.email for row in _load_colleagues(session, duplicate).values())]
+    emails += sorted(find_removed_users(session, duplicate, removed).keys() - map(address_key, emails))
     too_many = msg("A company can have up to %(n)s colleagues. Remove one first.", n=MAX_COLLEAGUES)
     return MergePlan(
         (too_many,) if len(moving) + len(_load_colleagues(session, survivor)) > MAX_COLLEAGUES else (),
@@ -51,6 +58,8 @@ def move_colleagues(
         session.delete(promoted)
     for key in sorted(removed):
         end_access(session, act, duplicate.id, key)
+    for seat in find_removed_users(session, duplicate, removed).values():  # The merge has its own step-up.
+        end_locked_seat(session, act, seat)
 
 
 def _list_moving(session: Session, duplicate: Member, survivor: Member, removed: set[str]) -> list[Colleague]:

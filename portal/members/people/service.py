@@ -1,7 +1,7 @@
 """Add, correct and remove a company's people, and choose its signer. The signer is the member's contact.
 
 Each function requires the permission to edit members, and locks the member. Errors name the fields of
-`CompanyPerson`. The log records no names or addresses.
+`CompanyPerson`. The log records no names or addresses. *about* is passed to `end_access`.
 """
 
 from __future__ import annotations
@@ -62,7 +62,13 @@ def add_colleague(session: Session, act: Actor, *, member_id: str, person: Compa
 
 
 def correct_person(
-    session: Session, act: Actor, *, member_id: str, email: str, person: CompanyPerson
+    session: Session,
+    act: Actor,
+    *,
+    member_id: str,
+    email: str,
+    person: CompanyPerson,
+    about: str | None = None,
 ) -> None:
     """Replace the details of whoever has the address *email*. Only a new address ends the old one's access.
 
@@ -76,23 +82,25 @@ def correct_person(
     if is_new_address and (is_contact or key in colleagues):
         _require_unlisted(member, colleagues, person)
     if is_contact:
-        _store_contact(session, act, member, person)
+        _store_contact(session, act, member, person, about)
         return
     if key in colleagues:
         _store_colleague(session, act, member_id, person, colleagues[key])
     if is_new_address:
-        end_access(session, act, member_id, email)
+        end_access(session, act, member_id, email, about=about)
 
 
-def remove_person(session: Session, act: Actor, *, member_id: str, email: str) -> None:
-    """Take the address off the company's list, if it is on it, and end its access. An account stays."""
+def remove_person(
+    session: Session, act: Actor, *, member_id: str, email: str, about: str | None = None
+) -> None:
+    """Take the address off the company's list, if it is on it, and end its access."""
     member, colleagues = _lock_people(session, act, member_id)
     key = address_key(email)
     if key == address_key(member.contact_email):
         _store_contact(session, act, member, CompanyPerson(""))
     if key in colleagues:
         session.delete(colleagues[key])
-    end_access(session, act, member_id, email)
+    end_access(session, act, member_id, email, about=about)
 
 
 def choose_signer(session: Session, act: Actor, *, member_id: str, person: CompanyPerson) -> None:
@@ -111,7 +119,13 @@ def choose_signer(session: Session, act: Actor, *, member_id: str, person: Compa
 
 
 def replace_colleagues(
-    session: Session, act: Actor, *, member_id: str, people: Sequence[CompanyPerson], contact_email: str
+    session: Session,
+    act: Actor,
+    *,
+    member_id: str,
+    people: Sequence[CompanyPerson],
+    contact_email: str,
+    about: str | None = None,
 ) -> None:
     """Make *people* the company's colleagues, and remove the others.
 
@@ -125,7 +139,7 @@ def replace_colleagues(
     _require_room(len(wanted))
     for key, row in colleagues.items():
         if key not in {*wanted, contact_key}:
-            remove_person(session, act, member_id=member_id, email=row.email)
+            remove_person(session, act, member_id=member_id, email=row.email, about=about)
     for key, person in wanted.items():
         _store_colleague(session, act, member_id, person, colleagues.get(key))
 
@@ -162,10 +176,14 @@ def with_contact(row: MemberRow, person: CompanyPerson) -> MemberRow:
     )
 
 
-def _store_contact(session: Session, act: Actor, member: Member, person: CompanyPerson) -> None:
+def _store_contact(
+    session: Session, act: Actor, member: Member, person: CompanyPerson, about: str | None = None
+) -> None:
     view = member_view(member)
     row = with_contact(MemberRow.from_view(view), person)
-    edit_member(session, act, member_id=member.id, row=row, shown=view.digest, require_reading=False)
+    edit_member(
+        session, act, member_id=member.id, row=row, shown=view.digest, require_reading=False, about=about
+    )
 
 
 def _store_colleague(

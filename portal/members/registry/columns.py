@@ -73,13 +73,31 @@ JAPANESE_NAME_HEADINGS: Final = (
 )
 """Headings that specify the language, and so imply that a column "Name" beside them is the English name."""
 
+_MEMBER_NUMBER_HEADINGS: Final = tuple(
+    f"{owner} {number}"
+    for owner in ("member", "membership", "member's", "memb", "mem", "mbr")
+    for number in (
+        "code",
+        "id",
+        "number",
+        "no",
+        "num",
+        "nr",
+        "ref",
+        "reference",
+        "ref no",
+        "reference number",
+        "id number",
+    )
+)
+"""The matcher reads "#" as "no"."""
+
 # fmt: off
 _FIELDS: Final = (
     TableField(
         "slug", msg("Code"),
-        ("slug", "member code", "member id", "member number", "member no", "membership number", "code",
-         "company code", "account number", "会員コード", "会員番号", "会員ID", "会員No", "企業コード",
-         "会社コード", "コード"),
+        ("slug", *_MEMBER_NUMBER_HEADINGS, "code", "company code", "account number", "account no",
+         "会員コード", "会員番号", "会員ID", "会員No", "企業コード", "会社コード", "コード"),
         ("id", "account id", "番号"),
     ),
     TableField(

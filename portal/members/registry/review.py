@@ -12,7 +12,8 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Actor
+from portal.core.actor import Actor, step_up_binding
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
@@ -22,6 +23,7 @@ from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
 from portal.members.models import EndedAccess
 from portal.members.people import service as people
+from portal.members.people.access import needs_step_up
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry import service as registry
 from portal.members.registry.companies import CONTACT_FIELDS, SheetCompany, list_differing_identifiers
@@ -84,6 +86,8 @@ class ImportReview:
     absent: tuple[MemberView, ...]
     statuses: Mapping[str, bool]
     problems: tuple[FieldError, ...]
+    is_strict: bool
+    needs_step_up: bool
 
     @property
     def digest(self) -> str:
@@ -119,7 +123,23 @@ def review_import(
         row for row in plan.report.skipped if row.line not in listed
     )  # People are not skipped here.
     report = replace(plan.report, imported=len(listed), failed=parsed.report.failed, skipped=skipped)
-    return ImportReview(plan.digest, report, companies, absent, reviewer.statuses, parsed.problems)
+    ends_roles = any(
+        needs_step_up(session, company.member.id, entry.person.email)
+        for company in companies
+        if company.member and company.action.value == "update"
+        for entry in company.people.entries
+        if entry.role.value == "remove"
+    )
+    return ImportReview(
+        plan.digest,
+        report,
+        companies,
+        absent,
+        reviewer.statuses,
+        parsed.problems,
+        reviewer.is_strict,
+        ends_roles,
+    )
 
 
 def apply_review(
@@ -134,6 +154,7 @@ def apply_review(
     """Apply the decisions, and return how many members were added, updated or marked as having left.
 
     Raises `StaleDataError` unless *shown* is the review's digest, and `ValidationError` for impossible roles.
+    If the review ``needs_step_up``, raises `StepUpRequiredError` without a proof that is bound to *shown*.
     """
     review = review_import(session, act, data=data, choices=choices, decisions=decisions)
     if review.digest != shown:
@@ -141,14 +162,14 @@ def apply_review(
     wanted = [company for company in review.companies if company.outcome in {"new", "changed"}]
     if errors := [FieldError(f"line {one.line}", error) for one in wanted if (error := one.people.error)]:
         raise ValidationError(errors)
-    changed_ids = {_apply_company(session, act, company) for company in wanted}
+    changed_ids = {_apply_company(session, act, company, step_up_binding(shown)) for company in wanted}
     offered = [*review.absent, *(one.member for one in review.companies if one.member and one.may_leave)]
     if left_ids := [member.id for member in offered if member.id in decisions.left_ids]:
         set_has_left(session, act, member_ids=left_ids, has_left=True)
     return len(changed_ids.union(left_ids))
 
 
-def _apply_company(session: Session, act: Actor, company: CompanyReview) -> str:
+def _apply_company(session: Session, act: Actor, company: CompanyReview, about: str) -> str:
     signer, copied = company.people.signer, company.people.copied
     update = company.update if company.action.value == "update" else None
     row, member = (update.row, update.member) if update else (company.new, None)
@@ -156,14 +177,20 @@ def _apply_company(session: Session, act: Actor, company: CompanyReview) -> str:
     member = member or registry.create_member(session, act, row=row, require_reading=False)
     if company.people.has_changes if update else copied:
         people.replace_colleagues(
-            session, act, member_id=member.id, people=copied, contact_email=row.contact_email
+            session, act, member_id=member.id, people=copied, contact_email=row.contact_email, about=about
         )
     if update and get_member_cells(row) != get_member_cells(member):
         registry.edit_member(
-            session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
+            session,
+            act,
+            member_id=member.id,
+            row=row,
+            shown=member.digest,
+            require_reading=False,
+            about=about,
         )
     if update and member.contact_email and not signer:
-        people.remove_person(session, act, member_id=member.id, email=member.contact_email)
+        people.remove_person(session, act, member_id=member.id, email=member.contact_email, about=about)
     return member.id
 
 
@@ -172,6 +199,8 @@ class _Reviewer:
 
     def __init__(self, session: Session, comparison: Comparison, decisions: Decisions) -> None:
         self._comparison, self._decisions = comparison, decisions
+        association = registry.find_association(session, None)
+        self.is_strict = association is not None and association.assurance is Assurance.strict
         companies = comparison.parsed.companies
         self.statuses = {
             status: decisions.statuses.get(status, looks_current(status))
@@ -230,6 +259,7 @@ class _Reviewer:
             choices=self._decisions.choices,
             copy_all=self._decisions.copy_all,
             is_added=action.value == "add",
+            is_strict=self.is_strict,
         )
         taken: dict[str, Any] = dict.fromkeys(comparison.find_taken(row, None))
         new = replace(comparison.with_country(company), **taken)

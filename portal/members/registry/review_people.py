@@ -100,8 +100,12 @@ def review_people(
     choices: Mapping[str, str],
     copy_all: bool,
     is_added: bool,
+    is_strict: bool,
 ) -> PeopleReview:
-    """Give everyone a role. *ended* has the keys of the addresses whose access to *member* was ever ended."""
+    """Give everyone a role. *ended* has the keys of the addresses whose access to *member* was ever ended.
+
+    Nobody is copied at Strict assurance, so there ``copied`` only keeps someone who is already listed.
+    """
     contact = get_contact(member) if member else None
     present = address_key(contact.email) if contact else ""
     stored = {address_key(one.email): one for one in (contact, *colleagues) if one}
@@ -118,26 +122,31 @@ def review_people(
         for key, (_, person) in sheet.items()
         if key in removed
     ]
-    is_corrected = False
+    is_superseded = False
     if contact and signer != present:
         notes.append(
             msg("The sheet names another signer. Check what happens to %(email)s.", email=contact.email)
         )
-        is_corrected = bool(contact.name) and present not in sheet and sheet[signer][1].name == contact.name
+        is_superseded = present not in sheet and (is_strict or sheet[signer][1].name == contact.name != "")
     keys = {key: f"person-{company.line}-{number}" for number, key in enumerate({**sheet, **stored})}
     is_outranked = any(choices.get(name) == "signs" for key, name in keys.items() if key != signer)
     room, entries = MAX_COLLEAGUES - len(stored.keys() - {signer}), []
+    unlisted_options = ("signs", LEAVE_OUT) if is_strict else ("signs", "copied", LEAVE_OUT)
     for key, name in keys.items():
         mark, person = sheet.get(key) or (Mark.none, stored[key])
         default = "copied" if key in stored else LEAVE_OUT
         if key == signer and not is_outranked:
             default = "signs"
-        elif key == present and is_corrected:
+        elif key == present and is_superseded:
             default = "remove"
-        elif key not in {*stored, *removed} and (copy_all or (key != signer and mark in _COPIED_MARKS)):
+        elif (
+            not is_strict
+            and key not in {*stored, *removed}
+            and (copy_all or (key != signer and mark in _COPIED_MARKS))
+        ):
             default, room = "copied" if room > 0 else LEAVE_OUT, room - 1
         role = Choice.read(
-            name, ("signs", "copied", "remove" if key in stored else LEAVE_OUT), default, choices
+            name, ("signs", "copied", "remove") if key in stored else unlisted_options, default, choices
         )
         stored_role = "signs" if key == present else "copied" if key in stored else LEAVE_OUT
         person = update_person(stored.get(key), person)

@@ -231,11 +231,12 @@ def edit_member(
     row: validation.MemberRow,
     shown: str,
     require_reading: bool = True,
+    about: str | None = None,
 ) -> MemberView:
     """Update a member. *shown* is the digest that the form displayed.
 
     A new contact address ends the former one's access, and receives its letters. See `create_member` for
-    *require_reading*.
+    *require_reading*, and `end_access` for *about*.
     """
     require_permission(act, Permission.member_edit)
     _validate_row(row, require_reading=require_reading)
@@ -263,20 +264,22 @@ def edit_member(
     if is_new_address:
         member.joined_at = None
         revoke_outdated_invitations(session, act, member_id)
-        _replace_contact(session, act, member, former_email)
+        _replace_contact(session, act, member, former_email, about)
     session.flush()
     log.append(session, act, "members:member:edited", member.id, {"names": dict(member.names)})
     return member_view(member)
 
 
-def _replace_contact(session: Session, act: Actor, member: Member, former_email: str) -> None:
+def _replace_contact(
+    session: Session, act: Actor, member: Member, former_email: str, about: str | None
+) -> None:
     """End the former contact's access, unless they are now a colleague or the contact was only left blank."""
     query = sa.select(Colleague).where(Colleague.member_id == member.id)
     colleagues = {row.email_key: row for row in session.scalars(query)}
     if promoted := colleagues.get(address_key(member.contact_email)):
         session.delete(promoted)
     if former_email and member.contact_email and address_key(former_email) not in colleagues:
-        end_access(session, act, member.id, former_email, pass_to_contact=True)
+        end_access(session, act, member.id, former_email, pass_to_contact=True, about=about)
 
 
 def enqueue_rename_job(session: Session, act: Actor, member_id: str) -> None:

@@ -9,8 +9,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.identity import service as identity
-from portal.members.models import Seat
-from portal.members.registry.service import member_names
+from portal.members.models import Member, Seat
 from portal.notifications import outbox
 
 SeatEvent = Literal["given", "changed", "ended"]
@@ -27,7 +26,7 @@ def notify_seat_change(session: Session, act: Actor, row: Seat, what: SeatEvent)
     if act.person_id in {None, row.person_id}:  # The command line, the demo, or the holder.
         return
     person = identity.get_people(session, [row.person_id])[row.person_id]
-    names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
+    names = session.get_one(Member, row.member_id).names if row.member_id else None
     outbox.enqueue_message(
         session,
         act,

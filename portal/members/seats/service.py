@@ -33,6 +33,7 @@ from portal.members.dto import Recipient, SeatView
 from portal.members.models import Authority, AuthorityState, Member, Seat
 from portal.members.registry.service import find_association
 from portal.members.seats import authority_store, emails
+from portal.members.seats.ending import end_locked_seat as end_locked_seat  # noqa: PLC0414 - released here
 from portal.members.seats.safeguards import check_administrator_remains, check_manager_remains
 
 CHANGE_ROLES_BINDING: Final = "roles"
@@ -440,16 +441,6 @@ def end_seat(session: Session, act: Actor, *, seat_id: str) -> None:
     _remove_user(session, act, row)
     check_administrator_remains(session, row, Role.administrator.value in row.roles)
     check_manager_remains(session, act, row, Role.manager.value in row.roles)
-
-
-def end_locked_seat(session: Session, act: Actor, row: Seat, *, tell: bool = True) -> None:
-    """End a locked seat and, if *tell* is set, email its holder. The caller must check permissions."""
-    row.ended_at = act.at
-    session.flush()
-    identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
-    log.append(session, act, "members:seat:ended", row.id, {"member": row.member_id})
-    if tell:
-        emails.notify_seat_change(session, act, row, "ended")
 
 
 def end_handed_over_seat(session: Session, act: Actor, seat_id: str) -> None:

@@ -10,7 +10,15 @@ from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.errors import (
+    Conflict,
+    FieldError,
+    NotFound,
+    RateLimitExceeded,
+    StaleDataError,
+    StepUpRequiredError,
+    ValidationError,
+)
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import service as members
@@ -24,7 +32,7 @@ from portal.members.registry.validation import get_member_row_errors
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.form_errors import collect_form_errors
+from portal.web.form_errors import collect_form_errors, to_form_errors
 from portal.web.imports import (
     SETTINGS_CHANGED,
     ImportPreview,
@@ -117,6 +125,10 @@ _OPTION_LABELS = {
 @route(bp, "/members/import", Permission.member_import, methods=["GET", "POST"])
 def import_() -> ResponseReturnValue:
     """Preview the changes that a members table would make, or read it again with other choices."""
+    return _preview_import()
+
+
+def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
     is_reread = "table" in request.form and not request.files.get("file")
     form = MemberImportForm(formdata=None) if is_reread else MemberImportForm()
     if not is_reread and not form.validate_on_submit():
@@ -128,7 +140,6 @@ def import_() -> ResponseReturnValue:
         data = form.file.data.read() if form.file.data else form.lines.data
     act, schema = current_actor(), members.MEMBERS_SCHEMA
     previous = read_previous_choices(request.form, schema)
-    errors: tuple[FieldError, ...] = ()
     try:
         choices = read_import_choices(request.form, schema)
     except ValidationError as error:
@@ -153,6 +164,7 @@ def import_() -> ResponseReturnValue:
     table = _encode_table(data) if review.report.fields else ""
     outcomes = Counter(company.outcome for company in review.companies)
     persons = [entry for company in review.companies for entry in company.people.entries]
+    labels = _OPTION_LABELS | ({"copied": msg("Keeps access")} if review.is_strict else {})
     return render_template(
         "members/import.html",
         form=form,
@@ -165,12 +177,14 @@ def import_() -> ResponseReturnValue:
         clear=[company for company in review.companies if not (company.notes or company.people.error)],
         outcomes=outcomes,
         only_adds=outcomes["new"] and not outcomes["changed"],
-        can_copy=decisions.copy_all
-        or any(one.role.default == "out" and not one.was_removed for one in persons),
+        can_copy=not review.is_strict
+        and (decisions.copy_all or any(one.role.default == "out" and not one.was_removed for one in persons)),
         has_listed_people=any(one.stored for one in persons),
-        labels={option: label.render(act.language) for option, label in _OPTION_LABELS.items()},
+        labels={option: label.render(act.language) for option, label in labels.items()},
         fields=MemberForm(formdata=None),
-        confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=review.plan_digest),
+        confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=review.plan_digest).bind_to(
+            review.digest
+        ),
     ), 422 if errors or (review.problems and not review.companies) else 200
 
 
@@ -209,14 +223,21 @@ def confirm() -> ResponseReturnValue:
     choices = read_import_choices(request.form, members.MEMBERS_SCHEMA)
     if shown := request.form.get("reviewed"):
         try:
+            if not form.needs_enrolment or "ends_roles" in request.form:
+                act = form.bind_to(shown).verify_step_up()
+        except (ValidationError, RateLimitExceeded) as error:
+            return _preview_import(to_form_errors(error))
+        try:
             count = db.run(
                 apply_review, act, data=data, choices=choices, decisions=_read_decisions(), shown=shown
             )
+        except StepUpRequiredError as error:
+            return _preview_import(to_form_errors(error))
         except (StaleDataError, ValidationError):
             flash_message(
                 msg("Nothing has been imported yet. Check the updated preview, then confirm again.")
             )
-            return import_()
+            return _preview_import()
     else:
         count = len(db.run(members.import_members, act, data=data, shown=form.shown.data, choices=choices))
     message = msg_plural(

@@ -17,10 +17,11 @@ from sqlalchemy.orm import Session
 from portal.campaigns.service import lock_campaign
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
+from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.member_merge import get_company_id, list_company_ids
-from portal.members.people.access import find_ending
+from portal.members.people.access import find_ending, get_contact_binding
 from portal.members.people.colleagues import CompanyPerson
 from portal.signoffs.requests import accounts, case, copies, dispatch
 from portal.signoffs.requests.models import CASE_ID, HAS_ENDED, SignatureRequest, is_only_for_works
@@ -127,7 +128,8 @@ def settle_queued_ending(session: Session, act: Actor, payload: Mapping[str, Any
     """Run `ACCESS_ENDED_JOB`, and return the company's id unless the person has been erased.
 
     New requests name whoever changed the contact as their sender. The contact is read now, because a second
-    correction may have followed the first.
+    correction may have followed the first. They are invited to a role only if the sender confirmed their
+    identity for this very contact, and is not that contact.
     """
     if (ending := find_ending(session, payload["ending_id"])) is None:
         return None
@@ -136,11 +138,14 @@ def settle_queued_ending(session: Session, act: Actor, payload: Mapping[str, Any
     contact = CompanyPerson(
         member.contact_email, member.contact_name, member.contact_title, member.contact_language
     )
+    about, account = get_contact_binding(session, member.id), identity.find_person(session, contact.email)
+    is_confirmed = payload.get("confirmed_contact") == about and not (account and account.id == payload["by"])
     settle_ending(
         session,
         replace(act, person_id=payload["by"]),
         member_id=member_id,
         email_key=email_key,
         successor=contact if payload["pass_to_contact"] and contact.email else None,
+        about=about if is_confirmed else None,
     )
     return member.id

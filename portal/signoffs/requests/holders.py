@@ -8,12 +8,14 @@ from datetime import datetime
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members.contact_lookup import query_contacts
 from portal.members.dto import MemberView
 from portal.members.member_merge import get_company_id, list_company_ids
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry.service import load_members
+from portal.members.seats.service import list_person_seats
 from portal.signoffs import tally
 from portal.signoffs.preconditions import get_removal_error
 from portal.signoffs.requests import case
@@ -78,7 +80,7 @@ def list_asked_stages(session: Session, member_id: str) -> list[Stage]:
 
 
 def list_unissued_signatures(session: Session, member_id: str) -> list[UnissuedSignature]:
-    """Return the signatures that were given through a request, and can still be removed."""
+    """Return the signatures that were given through a request or an account, and can still be removed."""
     query = sa.select(SignatureRequest.id, SignatureRequest.email, HAS_ENDED.label("has_ended"))
     requests = {row.id: row for row in session.execute(query.where(_is_of_company(session, member_id)))}
     member_ids, signatures = list_company_ids(session, member_id), []
@@ -86,9 +88,17 @@ def list_unissued_signatures(session: Session, member_id: str) -> list[UnissuedS
         if stage.round is None or get_removal_error(stage.round):
             continue
         for answer in tally.get_latest_answers_for(session, stage.round.id, member_ids).values():
-            used = answer.act["evidence"].get("signature_request") or {}
-            if answer.approves and (request := requests.get(used.get("id"))):
+            if not answer.approves or answer.recorded:
+                continue
+            evidence = answer.act["evidence"]
+            if request := requests.get((evidence.get("signature_request") or {}).get("id")):
                 signatures.append(UnissuedSignature(request.email, stage, answer.id, request.has_ended))
+                continue
+            for person in identity.get_people(session, [evidence["person"]["id"]]).values():
+                is_seated = any(
+                    seat.member_id in member_ids for seat in list_person_seats(session, person.id)
+                )
+                signatures.append(UnissuedSignature(person.email, stage, answer.id, not is_seated))
     return signatures
 
 

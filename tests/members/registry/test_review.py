@@ -273,3 +273,11 @@ def test_contact_is_the_person_whose_address_is_given():
         f"名前（通称）,正式名称,営業担当者名,営業担当者メールアドレス\n青葉書房,株式会社青葉書房,鈴木 花子,{IDA}\n"
     )
     assert [member.contact_name for member in db.read(members.list_members, STAFF)] == ["鈴木 花子"]
+
+
+@pytest.mark.parametrize("heading", ["Membership No", "Member #", "Membership #", "MembershipID", "Mem. Ref"])
+def test_membership_number_finds_a_company_with_a_new_name_and_address(heading):
+    load(f"{heading},{HEAD}\n102,Otter Films Ltd,Ida Voss,{IDA}\n")
+    (company,) = preview(f"{heading},{HEAD}\n102,Wye Drinks Ltd,Ida Voss,ida@wye.example\n").companies
+    assert company.member == list_members()["Otter Films Ltd"]
+    assert (company.action.default, "update" in company.action.options) == ("out", True)

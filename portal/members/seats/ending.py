@@ -1,0 +1,21 @@
+"""End a seat. The registry calls this module, which therefore must not import it."""
+
+from __future__ import annotations
+
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.core.actor import Actor
+from portal.identity import service as identity
+from portal.members.models import Seat
+from portal.members.seats import emails
+
+
+def end_locked_seat(session: Session, act: Actor, row: Seat, *, tell: bool = True) -> None:
+    """End a locked seat and, if *tell* is set, email its holder. The caller must check permissions."""
+    row.ended_at = act.at
+    session.flush()
+    identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
+    log.append(session, act, "members:seat:ended", row.id, {"member": row.member_id})
+    if tell:
+        emails.notify_seat_change(session, act, row, "ended")

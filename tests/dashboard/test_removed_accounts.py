@@ -1,0 +1,157 @@
+"""Removing or replacing a person also ends their account's seat at the company."""
+
+from dataclasses import replace
+
+import lxml.html
+import pytest
+
+from portal import db
+from portal.core.actor import StepUpProof, system_actor
+from portal.core.errors import StepUpRequiredError
+from portal.core.permissions import Permission, Role
+from portal.identity import service as identity
+from portal.members import member_merge
+from portal.members import service as members
+from portal.members.people import service as people
+from portal.signoffs.voiding.service import review_approvals
+from tests.dashboard.test_people import RIN, change, edit, entries, make_kana_contact, post_form
+from tests.sending.test_colleagues import settle_endings
+from tests.signoffs.requests.conftest import draft
+from tests.signoffs.requests.helpers import EMAIL, PASSWORD, create_account, open_vote, send_request
+from tests.support.queued_mail import list_mail
+from tests.support.sessions import client_for, ensure_authenticator, next_code
+
+__all__ = ["draft"]
+
+both_levels = pytest.mark.parametrize("level", ["standard", "strict"])
+
+
+def give_seat(scenario, person, member=0, role=Role.signatory):
+    seat = {"person_id": person.id, "member_id": scenario.member_ids[member], "roles": [role]}
+    db.run(members.add_seat, system_actor(scenario.staff.at), **seat, authority="Director")
+
+
+def list_companies(person):
+    return [seat.member_id for seat in db.fetch(members.list_person_seats, person.id)]
+
+
+def get_staff_email(scenario):
+    return db.fetch(identity.get_people, [scenario.staff.person_id])[scenario.staff.person_id].email
+
+
+def get_staff_code(scenario):
+    ensure_authenticator(scenario.staff.person_id)
+    return next_code(get_staff_email(scenario))
+
+
+@pytest.fixture
+def level():
+    return "strict"
+
+
+@pytest.fixture
+def kana(draft, level):
+    """The account of the first company's contact, who was asked to sign."""
+    person = create_account()
+    give_seat(draft, person)
+    make_kana_contact(draft)
+    send_request(open_vote(draft, level))
+    return person
+
+
+def preview_successor(client, scenario, email=RIN.email):
+    company = change(scenario, members.get_member).names["en"]
+    sheet = f"Company\tContact\tEmail\n{company}\t{RIN.name}\t{email}"
+    page = post_form(client, "/members/import", "lines", lines=sheet)
+    return lxml.html.fromstring(page.text).get_element_by_id("import")
+
+
+def import_successor(app, scenario, email=RIN.email, code=None):
+    client = client_for(app, scenario.staff.person_id)
+    form = preview_successor(client, scenario, email)
+    answers = {"person-2-1": "remove", "code": get_staff_code(scenario) if code is None else code}
+    return client.post(form.action, data=dict(form.form_values()) | answers)
+
+
+@both_levels
+@pytest.mark.parametrize("page", ["remove", "correct", "import"])
+def test_replaced_signer_loses_only_that_seat_and_the_letter_passes_on(app, draft, kana, page):
+    give_seat(draft, kana, member=1)
+    if page == "import":
+        import_successor(app, draft)
+    else:
+        edit(
+            app,
+            draft,
+            page,
+            EMAIL,
+            successor="typed",
+            name=RIN.name,
+            email=RIN.email,
+            code=get_staff_code(draft),
+        )
+    assert list_companies(kana) == [draft.member_ids[1]]
+    settle_endings(draft)
+    assert entries(draft)[RIN.email].cases[0].signs
+    assert sorted(mail.recipient for mail in list_mail("signoffs/request")) == [EMAIL, RIN.email]
+
+
+def test_no_seat_ends_without_a_step_up_for_that_action(app, draft, kana):
+    ensure_authenticator(draft.staff.person_id)
+    for response in (
+        edit(app, draft, "remove", EMAIL, successor="nobody"),
+        import_successor(app, draft, code=""),
+        import_successor(app, draft, code="wrong"),
+    ):
+        assert response.status_code == 422
+        assert 'class="field proof"' in response.text
+    staff = replace(draft.staff, proof=StepUpProof(Permission.invitation_send, "other", draft.staff.at))
+    with pytest.raises(StepUpRequiredError):
+        db.run(people.remove_person, staff, member_id=draft.member_ids[0], email=EMAIL, about="removal")
+    assert entries(draft)[EMAIL].is_contact
+    change(draft, people.remove_person, email=EMAIL)  # As a program does.
+    assert list_companies(kana) == [draft.member_ids[0]]
+
+
+@pytest.mark.parametrize("successor", ["changed since", "the importer", "a viewer"])
+def test_worker_appoints_only_a_confirmed_successor_who_can_be_invited(app, draft, kana, successor):
+    import_successor(app, draft, get_staff_email(draft) if successor == "the importer" else RIN.email)
+    if successor == "changed since":
+        change(draft, people.correct_person, email=RIN.email, person=replace(RIN, email="bo@company.example"))
+    if successor == "a viewer":
+        give_seat(draft, create_account(RIN.email), role=Role.viewer)
+    settle_endings(draft)
+    assert not any(entry.cases for entry in entries(draft).values())
+
+
+def test_removed_accounts_signature_is_attributed_and_offered_for_voiding(app, draft, kana):
+    path, staff = f"/rounds/{draft.round.id}", client_for(app, draft.staff.person_id)
+    post_form(
+        client_for(app, kana.id),
+        f"{path}/sign",
+        "naming",
+        naming="public",
+        decision="approve",
+        password=PASSWORD,
+    )
+    assert "Answered by" not in staff.get(path).text
+    import_successor(app, draft)
+    settle_endings(draft)
+    assert "Answered by: Kana Mori" in lxml.html.fromstring(staff.get(path).text).text_content()
+    (warning,) = db.read(review_approvals, draft.staff, view=draft.round).signer_changes
+    assert f"/approvals/{warning.approval.id}/void" in staff.get(f"/members/{draft.member_ids[0]}").text
+
+
+def test_import_at_strict_copies_nobody_and_proposes_to_remove_the_replaced_signer(app, draft, kana):
+    form = preview_successor(client_for(app, draft.staff.person_id), draft)
+    assert [option.text for option in form.inputs["person-2-0"]] == ["Signs", "Leave out"]
+    assert form.inputs["person-2-1"].xpath("option[@selected]/text()") == ["Remove"]
+    assert "copied" not in form.text_content()
+
+
+def test_merge_does_not_bring_back_the_account_of_a_removed_address(draft):
+    person = create_account()
+    give_seat(draft, person, member=1)
+    change(draft, people.remove_person, email=EMAIL)
+    db.run(member_merge.merge_entry, draft.staff, kept_id=draft.member_ids[0], twin_id=draft.member_ids[1])
+    assert list_companies(person) == []
