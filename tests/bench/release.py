@@ -6,8 +6,8 @@ from pathlib import Path
 
 from portal.config import ROOT
 
-RELEASE = "0.4"
-_COMMIT = "eaa2cad4"
+RELEASE = "0.5"
+_COMMIT = "31af2408"
 MISSING = f"release {RELEASE} ({_COMMIT}) is not in this clone"
 MAX_RATIO = 1.05
 """The most that the checkout may cost, as a multiple of what the release costs."""
