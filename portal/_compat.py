@@ -134,10 +134,10 @@ class _FallbackLoader(SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
         vars(module)["__getattr__"] = _make_getattr(module.__name__)
+        prefix = f"{module.__name__}:"
         for owner, renamed in METHODS.items():
-            path, _, name = owner.partition(":")
-            if path == module.__name__:
-                _add_old_methods(vars(module)[name], renamed)
+            if owner.startswith(prefix):
+                _add_old_methods(vars(module)[owner.removeprefix(prefix)], renamed)
 
 
 class _Finder(MetaPathFinder):

@@ -138,7 +138,8 @@ def _split_titles(sources: _Sources) -> tuple[list[Term], list[Term]]:
             shown.add(term)
     # A work is often removed from one list because it belongs on another, which may then show it.
     withheld_keys = {fold(term.text) for term in withheld}
-    return [*withheld, *removed], [term for term in shown if fold(term.text) not in withheld_keys]
+    public = [term for term in shown if not withheld or fold(term.text) not in withheld_keys]
+    return [*withheld, *removed], public
 
 
 def _load_title_consents(sources: _Sources) -> dict[tuple[str, str], set[str]]:

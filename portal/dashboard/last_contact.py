@@ -19,7 +19,6 @@ from portal.members.contacts import query_invitees
 from portal.notifications import outbox
 from portal.notifications.declarations import EMAILS
 from portal.notifications.email_states import get_email_state
-from portal.notifications.views import KIND_LABELS
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests.overview import query_signers
 from portal.signoffs.requests.signer_fields import list_status_details
@@ -161,7 +160,7 @@ def _find_last_event(
 
 
 def _describe_email(template: str) -> LazyMessage:
-    kind = KIND_LABELS.get(template)
+    kind = EMAILS[template].label if template in EMAILS else None
     return msg("Email: %(kind)s", kind=kind) if kind else msg("Email")
 
 

@@ -179,7 +179,11 @@ class Database:
         return unquote(url.difference_update_query(secrets).render_as_string(hide_password=True))
 
     def _sqlite_engine(self, *, read_only: bool) -> Engine:
-        connect_args = {"timeout": _SQLITE_BUSY_TIMEOUT, "factory": _SqliteConnection}
+        connect_args = {
+            "timeout": _SQLITE_BUSY_TIMEOUT,
+            "factory": _SqliteConnection,
+            "cached_statements": 512,
+        }
         engine = sa.create_engine(self.url, connect_args=connect_args, **_POOL_OPTIONS)
         folder = Path(engine.url.database or "").parent
 

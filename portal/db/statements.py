@@ -92,6 +92,17 @@ def prepared_query(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     return execute
 
 
+def prepared_objects(build: Callable[P, sa.Select[M]]) -> Callable[Concatenate[Session, P], Sequence[M]]:
+    """Like `prepared_query`, but return ORM objects, which can be changed, and cache no results."""
+    names = tuple(f"arg_{name}" for name in inspect.signature(build).parameters)
+    placeholders: tuple[Hashable, ...] = tuple(map(sa.bindparam, names))
+
+    def execute(session: Session, /, *args: P.args, **_kwargs: P.kwargs) -> Sequence[M]:
+        return session.scalars(_build_once(build, *placeholders), dict(zip(names, args, strict=True))).all()
+
+    return execute
+
+
 def batched_query(
     key: str,
 ) -> Callable[[Callable[..., sa.Select[*tuple[Any, ...]]]], Callable[..., Sequence[Any]]]:

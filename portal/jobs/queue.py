@@ -137,6 +137,12 @@ def _select_due_job(at: datetime, kinds: tuple[str, ...]) -> sa.Executable:
     return sa.select(Job.id).where(Job.kind.in_(kinds), _is_due(at)).limit(1)
 
 
+@db.prepared_objects
+def _lock_due_job(at: datetime, kinds: tuple[str, ...]) -> sa.Select[Job]:
+    query = sa.select(Job).where(Job.kind.in_(kinds), _is_due(at)).order_by(Job.run_at, Job.id).limit(1)
+    return query.with_for_update(skip_locked=True)
+
+
 def claim_job(
     session: Session, act: Actor, *, owner: str, kinds: Collection[str], endless: Collection[str] = ()
 ) -> LeasedJob | None:
@@ -146,8 +152,7 @@ def claim_job(
     expires after `MAX_JOB_ATTEMPTS` attempts may be crashing its workers, so it is dead-lettered. If its kind
     is in *endless*, it is rescheduled with a delay instead.
     """
-    query = sa.select(Job).where(Job.kind.in_(kinds), _is_due(act.at)).order_by(Job.run_at, Job.id).limit(1)
-    while (job := session.scalars(query.with_for_update(skip_locked=True)).first()) is not None:
+    while (job := db.first_or_none(_lock_due_job(session, act.at, tuple(kinds)))) is not None:
         if job.state is JobState.running and job.attempts >= MAX_JOB_ATTEMPTS:
             _release_crashed_job(job, act, endless=job.kind in endless)
             session.flush()

@@ -123,10 +123,10 @@ class Worker:
         if job is not None:
             self._run_job(job, clock())
 
-    def _claim(self, at: datetime) -> LeasedJob | None:
-        """Claim the next job. Check with a read first, since a write costs a lock and a disk sync."""
+    def _claim(self, at: datetime, *, is_likely: bool = False) -> LeasedJob | None:
+        """Claim the next job. Unless one *is_likely*, read first: a write costs a lock and a disk sync."""
         act, kinds = system_actor(at), tuple(self._handlers)
-        if not db.read(queue.has_due_job, act, kinds=kinds):
+        if not is_likely and not db.read(queue.has_due_job, act, kinds=kinds):
             return None
         return db.run(queue.claim_job, act, owner=self.owner, kinds=kinds, endless=self._endless)
 
@@ -143,7 +143,7 @@ class Worker:
                 # Finish its backlog first, or each batch of emails would repeat every clean-up job.
                 while periodic.handler(system_actor(clock()), {}):
                     has_worked = True
-            while job := self._claim(clock()):
+            while job := self._claim(clock(), is_likely=count > before):
                 self._run_job(job, clock())
                 count += 1
             if count == before and not has_worked:

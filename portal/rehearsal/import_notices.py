@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural
 from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.imports.parts import Part
-from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.imports.service import describe_default_subject
 from portal.lib.tables.choices import Question
 from portal.lib.tables.report import ImportReport
+
+if TYPE_CHECKING:
+    from portal.drafting.imports.reader import ImportedLetter
 
 MAX_LISTED_ROWS: Final = 20
 """Number of warnings, and of skipped rows, that are listed for each file."""

@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from functools import cache
 from itertools import count
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 from unicodedata import normalize
 
 from portal.campaigns import service as campaigns
@@ -21,7 +21,6 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.brief_parser import parse_toml
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.imports.reader import ImportedLetter, import_file
 from portal.drafting.imports.service import set_subject
 from portal.drafting.text.document import MAX_SUBJECT, BlockKind
 from portal.drafting.text.validation import validate_document
@@ -36,6 +35,9 @@ from portal.signoffs.quorum import evaluation
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.formats import spreadsheet
 from portal.works.published_lists.reading import MAX_LIST_BYTES
+
+if TYPE_CHECKING:
+    from portal.drafting.imports.reader import ImportedLetter
 
 EXAMPLE: Final = Path(__file__).resolve().parent / "example"
 SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv", ".xls", ".txt")
@@ -217,6 +219,8 @@ def _read_letter(path: Path) -> ImportedLetter:
 
     A PDF takes its subject from the file's name. Its changed pages are accepted, since nothing is sent.
     """
+    from portal.drafting.imports.reader import import_file  # Slow to load.
+
     data = _read_bytes(path)
     try:
         imported = import_file(data, path.name)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from sqlalchemy.orm import Session
 
@@ -20,7 +20,6 @@ from portal.drafting.imports.conventions import RECIPIENT_LABEL
 from portal.drafting.imports.losses import ImportNotice, Loss, summarize_losses
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignment, Part
 from portal.drafting.imports.passages import split_passages
-from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.models import Letter
 from portal.drafting.service import LetterView
 from portal.drafting.text.blocks import list_entries
@@ -29,6 +28,9 @@ from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.plain_text import SourceParser, parse_document
 from portal.drafting.text.validation import validate_document
 from portal.lib.storage.store import FileStore
+
+if TYPE_CHECKING:
+    from portal.drafting.imports.reader import ImportedLetter
 
 
 def require_parts(imported: ImportedLetter, parts: Sequence[Part] | None) -> ImportedLetter:

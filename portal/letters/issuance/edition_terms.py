@@ -82,7 +82,9 @@ def load_edition_terms(
     for key, name in list_roll_names(session, campaign_id):
         terms = shown if key in named_ids else names
         terms.update(Term(text, False, frozenset({key})) for text in (name, *aliases.get(key, ())))
-    in_exhibits = (*names, *secret, *_list_titles(session, campaign_id)) if full["exhibits"] else ()
+    in_exhibits = (
+        (*names, *secret, *_list_other_titles(session, campaign_id, shown)) if full["exhibits"] else ()
+    )
     narrowed = _find_narrowed(secret - shown, edition, standing) if standing and in_exhibits else ()
     own_text, *earlier_texts = ([one["subject"], one["sections"]] for one, _works in (letter, *standing))
     return EditionTerms(
@@ -132,8 +134,10 @@ def _iter_shown(letter: Letter, edition: EditionKind) -> Iterator[Term]:
     yield from (Term(title, True, frozenset({key})) for key, title in content.visible_offered)
 
 
-def _list_titles(session: Session, campaign_id: str) -> list[Term]:
+def _list_other_titles(session: Session, campaign_id: str, shown: set[Term]) -> list[Term]:
+    """Return the submitted and offered titles that are not among the *shown* terms."""
     submitters = map_submitters(session, campaign_id)
     rows = load_submitted_titles(session, list(submitters))
     titles = list_offered_titles(session, campaign_id) | {(submitters[key], title) for key, title, _ in rows}
+    titles -= {(*term.owner_ids, term.text) for term in shown if term.is_title}
     return [Term(title, True, frozenset({key})) for key, title in titles]

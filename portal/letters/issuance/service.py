@@ -59,6 +59,7 @@ from portal.letters.seal.revocation import has_revocation_source
 from portal.letters.seal.signer import SealKeyError, seal_pdf
 from portal.letters.service import build_issue_view, find_letter_issue, require_in_force
 from portal.letters.verification.steps import ISSUED_ENTRY_KIND
+from portal.lib.pdf.stream_cache import share_streams
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
@@ -437,6 +438,7 @@ def _seal_with_timestamp_failover(
     return seal(None)
 
 
+@share_streams()  # The editions usually have the same pages.
 def _seal_editions(
     act: Actor,
     record: Mapping[str, Any],

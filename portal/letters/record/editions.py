@@ -249,6 +249,8 @@ def project_record(
 
 def editions_differ(full: Mapping[str, Any], works: Sequence[ScheduledWork]) -> bool:
     """Return True if the recipient edition discloses more than the public one. A statement's never does."""
+    if full["layout"] >= 9:
+        return "confidential" in project_record(full, EditionKind.addressee, works)[0]
     first, second = ({**project_record(full, edition, works)[0], "edition": None} for edition in EditionKind)
     return first != second
 

@@ -18,7 +18,7 @@ import io
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, Final, NamedTuple
 from urllib.parse import unquote
 
@@ -74,6 +74,7 @@ def get_url_words(url: str) -> str:
     return re.sub(r"[\W_]+", " ", unquote(url)).title()
 
 
+@lru_cache(256)  # Most cells repeat an owner, a type or a year.
 def _escape_cell(text: str) -> str:
     return f"'{text}" if _NEEDS_ESCAPE.match(text) else text
 

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
 from enum import StrEnum
+from functools import cache
 from typing import Any, Final
 
 from portal.core import layouts
@@ -376,11 +377,16 @@ def build_schedule_csv(
 ) -> bytes:
     """Return the works as a CSV schedule (`portal.letters.record.schedule`), numbered from 1 in order."""
     names = {signatory.member_id: signatory.names for signatory in signatories}
+
+    @cache
+    def list_names(owners: tuple[str, ...], language: str) -> tuple[str, ...]:
+        return tuple(get_localized_name(names[owner], language) for owner in owners)
+
     rows = (
         ScheduleRow(
             number=number,
-            owners_en=tuple(get_localized_name(names[owner], "en") for owner in work.owners),
-            owners_ja=tuple(get_localized_name(names[owner], "ja") for owner in work.owners),
+            owners_en=list_names(tuple(work.owners), "en"),
+            owners_ja=list_names(tuple(work.owners), "ja"),
             title=work.title,
             title_ja=work.titles.get("ja", ""),
             title_en=work.titles.get("en", ""),

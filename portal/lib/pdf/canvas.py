@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import hashlib
 import io
-import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import lru_cache
@@ -27,6 +26,7 @@ from portal.lib.pdf.metadata import (
     encode_pdf_string,
     write_metadata,
 )
+from portal.lib.pdf.stream_cache import compress_stream
 from portal.lib.pdf.text.font_fallback import FontFamily, GlyphRun, get_font_family, total_width
 from portal.lib.pdf.text.font_subsets import DocumentFonts, PdfStream
 
@@ -166,7 +166,7 @@ class PdfCanvas:
         self._canvas.showPage()
         content = "\n".join(self._codes).encode("ascii")
         self._identity.update(b"\0" + content if self._contents else content)
-        self._contents.append(zlib.compress(content))
+        self._contents.append(compress_stream(content))
         self._codes = []
         self.page += 1
 

@@ -196,9 +196,6 @@ class TableBlock:
         return cell, self.look.style
 
     def _wrap(self, text: str, width: float, style: FontFamily) -> list[str]:
-        available = width * 1000 / self.look.size
-        if "\n" not in text and style.width(text) <= available:
-            return [text]
         return list(_wrap_cell(text, style, self.look.size, width))
 
     # --- Drawing ---
@@ -327,8 +324,10 @@ class TableBlock:
             )
 
 
-@lru_cache(8_192)  # Each edition repeats the schedule.
+@lru_cache(16_384)  # Each edition repeats the schedule.
 def _wrap_cell(text: str, style: FontFamily, size: float, width: float) -> tuple[str, ...]:
+    if "\n" not in text and style.width(text) <= width * 1000 / size:
+        return (text,)
     return tuple(line for part in text.split("\n") for line in _wrap_line(part, style, size, width))
 
 

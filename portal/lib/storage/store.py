@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterator
 from datetime import datetime, timedelta
+from functools import lru_cache
 from typing import Final
 
 from portal.core.actor import Actor
@@ -29,6 +30,9 @@ _DIGEST: Final = re.compile(r"sha256:[0-9a-f]{64}")
 _QUARANTINE_PREFIX: Final = "aside"
 OWNER_OBJECT_NAME: Final = "owner"
 """The name of the object that records which installation garbage-collects this store."""
+_MAX_REPEATED_BYTES: Final = 10 << 20
+_digest_repeated: Final = lru_cache(1)(digest_bytes)
+"""A letter is read once for each email, and comparing its bytes is faster than computing their digest."""
 
 ReferencedDigests = Callable[[], Collection[str]]
 """Returns the digests that database rows refer to at the time of the call."""
@@ -57,7 +61,8 @@ class FileStore:
             data = self._restore_quarantined(digest)
         if data is None:
             raise NotFound(msg("A stored file is missing. Contact your administrator."))
-        if digest_bytes(data) != digest:
+        compute_digest = _digest_repeated if len(data) <= _MAX_REPEATED_BYTES else digest_bytes
+        if compute_digest(data) != digest:
             raise NotFound(msg("A stored file is damaged. Contact your administrator."))
         return data
 

@@ -58,12 +58,9 @@ class HeadingMatcher:
         self.fields = {field.key: field for field in schema.fields}
         self.required_keys = frozenset(key for group in schema.required for key in group)
         self._saved = {name: key for name, key in saved.items() if key is None or key in self.fields}
-        self._synonyms: dict[str, list[HeadingMatch]] = {}
-        for field in schema.fields:
-            for exactness, words in (Exactness.exact, field.synonyms), (Exactness.weak, field.weak_synonyms):
-                for rank, word in enumerate(words):
-                    match = HeadingMatch(exactness, rank, field.key)
-                    self._synonyms.setdefault(_lookup_key(word), []).append(match)
+        self._synonyms = _index_synonyms(
+            *((field.key, tuple(field.synonyms), tuple(field.weak_synonyms)) for field in schema.fields)
+        )
 
     def is_ignored(self, heading: str) -> bool:
         """Return True if the user chose to ignore this heading in an earlier file."""
@@ -114,12 +111,12 @@ class HeadingMatcher:
         if all(
             len(text) <= MAX_HEADING_LENGTH and normalize_header(text).isalnum() for text in (heading, above)
         ):
-            return self._synonyms.get(_lookup_key(f"{above} {heading}"), [])
+            return list(self._synonyms.get(_lookup_key(f"{above} {heading}"), ()))
         return []
 
     def _match_whole(self, heading: str) -> list[HeadingMatch]:
         if matches := self._synonyms.get(_lookup_key(heading)):
-            return matches
+            return list(matches)
         normalized = _NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading))
         bare = _REQUIRED_MARK.sub("", _BRACKETS.sub("", normalized).lstrip("※"))
         for text in (bare, *re.split(r"[/|\n]", bare)):
@@ -135,7 +132,18 @@ class HeadingMatcher:
         return []
 
 
-@lru_cache(1024)  # Every file needs the keys of all synonyms.
+@lru_cache(16)
+def _index_synonyms(*fields: tuple[str, Sequence[str], Sequence[str]]) -> dict[str, list[HeadingMatch]]:
+    """Index each field's key, synonyms and weak synonyms by heading. The result is shared."""
+    index: dict[str, list[HeadingMatch]] = {}
+    for key, synonyms, weak_synonyms in fields:
+        for exactness, words in (Exactness.exact, synonyms), (Exactness.weak, weak_synonyms):
+            for rank, word in enumerate(words):
+                index.setdefault(_lookup_key(word), []).append(HeadingMatch(exactness, rank, key))
+    return index
+
+
+@lru_cache(1024)
 def _lookup_key(heading: str) -> str:
     """Normalize a heading, keeping "Title #" distinct from "Title"."""
     return normalize_header(_NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading)))

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
@@ -88,6 +89,12 @@ def build_stated_basis(words: str, *, staff: bool) -> AuthorityBasis:
     return AuthorityBasis(kind, words.strip())
 
 
+@db.prepared_objects
+def _lock_claims(seat_id: str, states: list[AuthorityState]) -> sa.Select[Authority]:
+    query = sa.select(Authority).where(Authority.seat_id == seat_id, Authority.state.in_(states))
+    return query.with_for_update().execution_options(populate_existing=True)
+
+
 def withdraw_seat_claims(
     session: Session,
     act: Actor,
@@ -97,12 +104,7 @@ def withdraw_seat_claims(
     reason: str | None,
 ) -> int:
     """Withdraw a seat's claims that are in *states* and return their count."""
-    rows = session.scalars(
-        sa.select(Authority)
-        .where(Authority.seat_id == seat.id, Authority.state.in_(list(states)))
-        .with_for_update()
-        .execution_options(populate_existing=True)
-    ).all()
+    rows = _lock_claims(session, seat.id, list(states))
     for row in rows:
         close_claim(session, act, row, AuthorityState.withdrawn, reason)
     return len(rows)

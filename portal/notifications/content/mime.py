@@ -47,10 +47,11 @@ class OutgoingEmail(EmailMessage):
         finally:
             for part, _, encoded in bodies:
                 part.set_payload(encoded)
-        linesep = (policy or self.policy).linesep.encode()
+        pieces: list[bytes] = []
         for _, placeholder, encoded in bodies:
-            content = content.replace(placeholder.encode(), encoded.encode().replace(b"\n", linesep), 1)
-        return content
+            before, content = content.split(placeholder.encode())
+            pieces += before, encoded.replace("\n", (policy or self.policy).linesep).encode()
+        return b"".join([*pieces, content])
 
     def _set_boundaries(self) -> None:
         """Set fixed boundaries, unless a body imitates one. The standard library then picks random ones."""

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import Forbidden
 from portal.core.i18n.messages import msg
@@ -28,7 +29,7 @@ def require_not_replaced(session: Session, act: Actor, campaign_id: str) -> None
     """
     if act.member_id is None or act.grant is not None:
         return
-    rows = session.scalars(_select_requests(session, act.member_id).where(is_for_case(campaign_id))).all()
+    rows = _list_case_requests(session, list_company_ids(session, act.member_id), campaign_id)
     if len(rows) <= 1:
         return
     for seat in members.list_active_seats(session, act.member_id):
@@ -51,14 +52,20 @@ def remove_replaced_user(session: Session, act: Actor, old: SignatureRequest, ne
 
     They stay while they are the signer in another case. The caller must check permissions.
     """
-    for seat in members.list_active_seats(session, list_company_ids(session, old.member_id)[0]):
-        own = filter_own_requests(session.scalars(_select_requests(session, old.member_id)).all(), seat)
+    member_ids = list_company_ids(session, old.member_id)
+    for seat in members.list_active_seats(session, member_ids[0]):
+        own = filter_own_requests(session.scalars(_select_requests(member_ids)).all(), seat)
         if old in own and address_key(seat.email) != new.email_key and not _has_current(session, own):
             signers.end_requested_seat(session, act, seat, old.email_key)
 
 
-def _select_requests(session: Session, member_id: str) -> sa.Select[SignatureRequest]:
-    is_own = SignatureRequest.member_id.in_(list_company_ids(session, member_id))
+@db.prepared_objects
+def _list_case_requests(member_ids: tuple[str, ...], campaign_id: str) -> sa.Select[SignatureRequest]:
+    return _select_requests(member_ids).where(is_for_case(campaign_id))
+
+
+def _select_requests(member_ids: tuple[str, ...]) -> sa.Select[SignatureRequest]:
+    is_own = SignatureRequest.member_id.in_(member_ids)
     return (
         sa.select(SignatureRequest).where(is_own, ~SignatureRequest.for_works).order_by(SignatureRequest.id)
     )

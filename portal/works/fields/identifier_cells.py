@@ -51,7 +51,7 @@ def find_identifiers(
             # Any word of eleven letters would pass as a YouTube ID.
             is_prose = scheme is IdentifierScheme.youtube and any(map(str.isalpha, part.split()))
             words, before = [] if is_prose else _split_words(part), len(found)
-            for word in words:
+            for word in words if words != [part] else ():  # The whole part has just failed.
                 # A short word is more likely a price or a year than a number that has lost its zeros.
                 with suppress(InvalidIdentifierError):
                     found += [_parse_number(scheme, word, guess=guess)] if _WHOLE_NUMBER.match(word) else []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from functools import lru_cache
 from string import punctuation
@@ -10,8 +11,12 @@ from urllib.parse import quote
 from portal.works.fields.cell_text import MAX_URL
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifier_cells import find_identifiers
+from portal.works.fields.identifier_cleanup import detect_scheme
 from portal.works.fields.links import get_url_key
 from portal.works.fields.work import WorkKind
+
+_SINGLE_URL = re.compile(r"https?://[\w-]+\.[\w./?&=%#~+-]+", re.ASCII)
+"""A URL that `find_identifiers` would neither normalize nor split."""
 
 
 def get_printed_kind(kind: str) -> str:
@@ -32,7 +37,8 @@ def list_printed_identifiers(identifiers: Iterable[str], url: str) -> tuple[str,
 def _format_url(url: str) -> tuple[str, ...]:
     if not get_url_key(url):
         return ()
-    if found := find_identifiers(WorkField.url, url, guess=False)[0]:
+    may_have_id = not _SINGLE_URL.fullmatch(url) or detect_scheme(url)
+    if may_have_id and (found := find_identifiers(WorkField.url, url, guess=False)[0]):
         return tuple(map(str, found))
     encoded = quote(url, safe=punctuation)
     return (encoded,) if len(encoded) <= MAX_URL else ()

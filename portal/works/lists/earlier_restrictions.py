@@ -9,6 +9,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.i18n.messages import msg_plural
 from portal.lib.spreadsheets.notices import Notice
 from portal.members.member_merge import list_company_ids
@@ -61,15 +62,19 @@ def carry_restrictions(session: Session, campaign_id: str, member_id: str, resul
     return replace(result, rows=WorkColumns({**rows.fields, "consent": consents}), report=report)
 
 
-def _list_sources(session: Session, campaign_id: str, member_id: str) -> list[str]:
-    """Return the company's lists, this campaign's and then the newest first, up to the last restriction."""
+@db.prepared_query
+def _select_lists(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
     restricts = sa.exists().where(DraftWork.list_id == WorksList.id, DraftWork.consent.in_(_RESTRICTIONS))
-    query = (
+    return (
         sa.select(WorksList.id, restricts.label("restricts"))
-        .where(WorksList.member_id.in_(list_company_ids(session, member_id)))
+        .where(WorksList.member_id.in_(member_ids))
         .order_by(WorksList.campaign_id != campaign_id, WorksList.changed_at.desc(), WorksList.id.desc())
     )
-    sources = list(session.execute(query))
+
+
+def _list_sources(session: Session, campaign_id: str, member_id: str) -> list[str]:
+    """Return the company's lists, this campaign's and then the newest first, up to the last restriction."""
+    sources = list(_select_lists(session, campaign_id, list_company_ids(session, member_id)))
     while sources and not sources[-1].restricts:
         sources.pop()
     return [source.id for source in sources]

@@ -363,9 +363,12 @@ def lock_works_list(session: Session, campaign_id: str, member_id: str) -> Works
 
 def find_list(session: Session, campaign_id: str, member_id: str) -> WorksList | None:
     """Return the list, or None if nothing has been added to it yet."""
-    return session.scalars(
-        sa.select(WorksList).where(WorksList.campaign_id == campaign_id, WorksList.member_id == member_id)
-    ).one_or_none()
+    return db.first_or_none(_load_list(session, campaign_id, member_id))
+
+
+@db.prepared_objects
+def _load_list(campaign_id: str, member_id: str) -> sa.Select[WorksList]:
+    return sa.select(WorksList).where(WorksList.campaign_id == campaign_id, WorksList.member_id == member_id)
 
 
 def count_rows(session: Session, list_id: str) -> int:

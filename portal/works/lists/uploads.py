@@ -369,10 +369,14 @@ def discard_upload(session: Session, act: Actor, *, campaign_id: str, member_id:
 
 
 def _delete_upload(session: Session, row: WorksList) -> None:
-    upload_id = session.scalar(sa.select(Upload.upload_id).where(Upload.list_id == row.id))
-    if upload_id is not None:
-        session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == upload_id))
-        session.execute(sa.delete(Upload).where(Upload.list_id == row.id))
+    _delete_staged_rows(session, row.id)
+    session.execute(sa.delete(Upload).where(Upload.list_id == row.id))
+
+
+@db.prepared_query
+def _delete_staged_rows(list_id: str) -> sa.Executable:
+    upload_id = sa.select(Upload.upload_id).where(Upload.list_id == list_id).scalar_subquery()
+    return sa.delete(StagedWork).where(StagedWork.upload_id == upload_id)
 
 
 def clean_up_staged_rows(session: Session, act: Actor) -> int:

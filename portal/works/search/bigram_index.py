@@ -47,9 +47,14 @@ def build_bigram_index(texts: Iterable[tuple[int, str]]) -> Iterator[tuple[str, 
     for number, text in texts:
         for gram in text_bigrams(text):
             numbers.setdefault(gram, []).append(number)
-    pack = lru_cache(1024)(pack_bitmap)  # The rare bigrams of one title have the same bitmap.
     for gram in sorted(numbers):
-        yield gram, pack(tuple(numbers.pop(gram)))
+        works = numbers.pop(gram)
+        yield gram, _pack_rare(*works) if len(works) <= 3 else pack_bitmap(works)
+
+
+@lru_cache(4096)  # Rare bigrams have the same few bitmaps in every list.
+def _pack_rare(*numbers: int) -> bytes:
+    return pack_bitmap(numbers)
 
 
 def pack_bitmap(numbers: Iterable[int]) -> bytes:

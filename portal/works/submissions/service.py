@@ -103,13 +103,16 @@ def preview_submission_digests(
     }, len(columns["title"])
 
 
+@db.prepared_query
+def _select_draft(list_id: str) -> sa.Executable:
+    return (
+        sa.select(*raw_work_columns(DraftWork)).where(DraftWork.list_id == list_id).order_by(DraftWork.number)
+    )
+
+
 def _load_draft_columns(session: Session, works_list: WorksList) -> dict[str, Sequence[Any]]:
     """Load the draft's raw stored values, by column."""
-    rows = session.execute(
-        sa.select(*raw_work_columns(DraftWork))
-        .where(DraftWork.list_id == works_list.id)
-        .order_by(DraftWork.number)
-    ).all()
+    rows = _select_draft(session, works_list.id)
     return dict(
         zip(STORED_COLUMNS, zip(*rows, strict=True) if rows else [()] * len(STORED_COLUMNS), strict=True)
     )
@@ -219,7 +222,8 @@ def _create_submission(
     )
     session.add(submission)
     session.flush()
-    _copy_draft_rows(session, submission, works_list)
+    _copy_draft_rows(session, submission.id, works_list.id, works_list.consent.value)
+    _copy_search_texts(session, submission.id, works_list.id)
     totals.store_submission_totals(session, submission.id)
     store_match_keys(session, submission, works_from_raw_rows(zip(*columns.values(), strict=True)))
     store_title_index(session, submission.id, columns)
@@ -236,25 +240,24 @@ def _create_submission(
     return submission
 
 
-def _copy_draft_rows(session: Session, submission: Submission, works_list: WorksList) -> None:
-    """Copy the draft's rows, renumbered, and their search texts into the submission, within the database."""
-    number = sa.func.row_number().over(order_by=DraftWork.number)
-    submission_id = sa.literal(submission.id, type_=SubmittedWork.__table__.columns["submission_id"].type)
-    consent = sa.func.coalesce(DraftWork.consent, works_list.consent.value)
+@db.prepared_query
+def _copy_draft_rows(submission_id: str, list_id: str, default_consent: str) -> sa.Executable:
+    """Copy the draft's rows, renumbered, into the submission, within the database."""
+    consent = sa.func.coalesce(DraftWork.consent, default_consent)
     values = [consent if name == "consent" else getattr(DraftWork, name) for name in STORED_COLUMNS]
-    in_list = DraftWork.list_id == works_list.id
-    session.execute(
-        sa.insert(SubmittedWork).from_select(
-            ["submission_id", "number", *STORED_COLUMNS],
-            sa.select(submission_id, number, *values).where(in_list),
-        )
-    )
-    session.execute(
-        sa.insert(SubmittedText).from_select(
-            ["submission_id", "number", "text", "sorted_by"],
-            sa.select(submission_id, number, DraftWork.search, DraftWork.sorted_by).where(in_list),
-        )
-    )
+    rows = _select_renumbered(submission_id, list_id).add_columns(*values)
+    return sa.insert(SubmittedWork).from_select(["submission_id", "number", *STORED_COLUMNS], rows)
+
+
+@db.prepared_query
+def _copy_search_texts(submission_id: str, list_id: str) -> sa.Executable:
+    rows = _select_renumbered(submission_id, list_id).add_columns(DraftWork.search, DraftWork.sorted_by)
+    return sa.insert(SubmittedText).from_select(["submission_id", "number", "text", "sorted_by"], rows)
+
+
+def _select_renumbered(submission_id: str, list_id: str) -> sa.Select[str, int]:
+    number = sa.func.row_number().over(order_by=DraftWork.number)
+    return sa.select(sa.cast(submission_id, Submission.id.type), number).where(DraftWork.list_id == list_id)
 
 
 # --- Queries ---

@@ -18,6 +18,7 @@ import uharfbuzz as hb
 from reportlab.pdfbase import pdfdoc
 from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName, PDFString
 
+from portal.lib.pdf.stream_cache import compress_stream
 from portal.lib.pdf.text.bidi import has_right_to_left
 from portal.lib.pdf.text.font_fallback import (
     CharacterCache,
@@ -37,6 +38,13 @@ _NOT_EMBEDDED = (
 _get_text = attrgetter("text")
 
 
+class _FlateFilter:
+    """A ReportLab stream filter."""
+
+    pdfname = "FlateDecode"
+    encode = staticmethod(compress_stream)
+
+
 class PdfStream(pdfdoc.PDFStream):
     """A stream with a newline before ``endstream``, as PDF/A requires (ISO 19005-3, 6.1.7.1).
 
@@ -44,7 +52,7 @@ class PdfStream(pdfdoc.PDFStream):
     """
 
     def __init__(self, entries: dict[str, Any], content: bytes, *, packed: bool = True) -> None:
-        super().__init__(PDFDictionary(entries), content, [pdfdoc.PDFZCompress] if packed else [])
+        super().__init__(PDFDictionary(entries), content, [_FlateFilter] if packed else [])
 
     def format(self, document: Any) -> bytes:
         formatted: bytes = super().format(document)

@@ -142,7 +142,13 @@ def break_lines_cached(text: str, style: FontFamily, room: float) -> tuple[str, 
 
     Results are cached: a paragraph is laid out more than once, and a running header is on every page.
     """
-    return tuple(break_lines(text, style.width, room))
+    return tuple(break_lines(text, _cache_widths(style), room))
+
+
+@lru_cache(16)
+def _cache_widths(style: FontFamily) -> Callable[[str], int]:
+    """Return the style's `width` with a cache, because the pieces of lines recur: words and characters."""
+    return lru_cache(4096)(style.width)
 
 
 def wrap_to_width(text: str, style: FontFamily, size: float, width: float) -> list[str]:
