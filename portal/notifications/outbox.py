@@ -105,7 +105,9 @@ def enqueue_message(
 
 def enqueue_messages(session: Session, rows: Sequence[Mapping[str, Any]]) -> None:
     """Queue results of `build_message` in one statement, skipping those whose key already exists."""
-    if rows:
+    if len(rows) == 1:  # This statement is prepared.
+        db.insert_if_absent(session, Message, "key", **rows[0])
+    elif rows:
         insert = db.dialect_insert(session, Message).on_conflict_do_nothing(index_elements=["key"])
         session.execute(insert.execution_options(render_nulls=True), rows)
 

@@ -120,7 +120,12 @@ def join_by_code(session: Session, act: Actor, email: str) -> None:
     """
     if member_ids := [row.id for row in query_unjoined_contacts(session, email.lower())]:
         _stop_reminders(session, member_ids)
-        session.execute(sa.update(Member).where(Member.id.in_(member_ids)).values(joined_at=act.at))
+        _mark_joined(session, member_ids, act.at)
+
+
+@db.prepared_query
+def _mark_joined(member_ids: Collection[str], at: datetime) -> sa.Executable:
+    return sa.update(Member).where(Member.id.in_(member_ids)).values(joined_at=at)
 
 
 def has_joined(session: Session, member_id: str) -> bool:
@@ -136,11 +141,12 @@ def record_letter_sent(session: Session, act: Actor, member_ids: Collection[str]
         session.execute(sa.update(Member).where(is_first).values(first_asked_at=act.at))
 
 
-def _stop_reminders(session: Session, member_ids: Collection[str]) -> None:
+@db.prepared_query
+def _stop_reminders(member_ids: Collection[str]) -> sa.Executable:
     """Stop reminding the members' contacts to join. An offer of a role is still followed up."""
     is_optional = Invitation.member_id.in_(member_ids) & ~OFFERS_SEAT
     statement = sa.update(Invitation).where(is_optional, Invitation.state == InvitationState.pending)
-    session.execute(statement.values(remind=False))
+    return statement.values(remind=False)
 
 
 def list_corrected_contacts(session: Session) -> list[tuple[MemberView, datetime]]:

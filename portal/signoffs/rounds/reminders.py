@@ -104,15 +104,24 @@ class _ReminderState:
 # --- Queries ---
 
 
+def _select_reminders(round_id: str) -> sa.Select[Reminder]:
+    return sa.select(Reminder).filter_by(round_id=round_id).order_by(Reminder.member_id, Reminder.number)
+
+
+_list_all = db.prepared_query(_select_reminders)
+
+
+@db.prepared_query
+def _list_for(round_id: str, member_ids: tuple[str, ...]) -> sa.Select[Reminder]:
+    return _select_reminders(round_id).where(Reminder.member_id.in_(member_ids))
+
+
 @db.cached_query
 def get_reminder_history(
     session: Session, round_id: str, member_ids: tuple[str, ...] | None = None
 ) -> Mapping[str, tuple[ReminderView, ...]]:
     """Return the round's reminders by member id, oldest first, for all members or only *member_ids*."""
-    query = sa.select(Reminder).where(Reminder.round_id == round_id)
-    if member_ids is not None:
-        query = query.where(Reminder.member_id.in_(member_ids))
-    rows = session.scalars(query.order_by(Reminder.member_id, Reminder.number)).all()
+    rows = _list_all(session, round_id) if member_ids is None else _list_for(session, round_id, member_ids)
     people = identity.get_people(session, {row.person_id for row in rows if row.person_id})
     by_member: dict[str, list[ReminderView]] = {}
     for row in rows:
