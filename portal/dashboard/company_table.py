@@ -33,12 +33,12 @@ from portal.sending.matching import get_name_keys
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
-from portal.signoffs.models import APPROVALS, Decision
 from portal.signoffs.requests import overview
 from portal.signoffs.requests.signer_fields import list_status_details
 from portal.signoffs.rounds.earlier_signers import find_earlier_answers
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
+from portal.signoffs.service import APPROVALS, Decision
 from portal.web.components.table_view import TableListing
 from portal.web.components.tables import TablePage, get_page_bounds
 from portal.works import service as works

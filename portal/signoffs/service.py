@@ -47,7 +47,7 @@ from portal.signoffs.dto import (
     RoundView,
     SignoffView,
 )
-from portal.signoffs.models import Decision, RollEntry, Round, RoundState, Signoff, Visibility
+from portal.signoffs.models import APPROVALS, Decision, RollEntry, Round, RoundState, Signoff, Visibility
 from portal.signoffs.quorum.evaluation import Tally, Verdict
 from portal.signoffs.receipts import document
 from portal.signoffs.receipts.document import DisplayedDigests
@@ -92,6 +92,7 @@ from portal.signoffs.tally import (
 )
 
 __all__ = [
+    "APPROVALS",
     "CountersignaturePreview",
     "DeadlineExtension",
     "Decision",

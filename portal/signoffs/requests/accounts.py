@@ -88,7 +88,7 @@ def invite_if_stranded(session: Session, act: Actor, row: SignatureRequest, stag
 def _list_other_invitations(session: Session, stage: Stage) -> Collection[str]:
     """Return the ids of the invitations that the current requests of other cases open."""
     query = sa.select(SignatureRequest.invitation_id).where(
-        SignatureRequest.invitation_id.is_not(None), IS_CURRENT, stage.campaign_id != CASE_ID
+        SignatureRequest.invitation_id.is_not(None), IS_CURRENT, CASE_ID.not_in([stage.campaign_id])
     )
     return set(filter(None, session.scalars(query)))
 
