@@ -50,7 +50,7 @@ class OutgoingEmail(EmailMessage):
         pieces: list[bytes] = []
         for _, placeholder, encoded in bodies:
             before, content = content.split(placeholder.encode())
-            pieces += before, encoded.replace("\n", (policy or self.policy).linesep).encode()
+            pieces += before, _set_line_ends(encoded, (policy or self.policy).linesep)
         return b"".join([*pieces, content])
 
     def _set_boundaries(self) -> None:
@@ -61,6 +61,11 @@ class OutgoingEmail(EmailMessage):
         for number, part in enumerate(parts):
             if part.is_multipart() and not part.get_boundary():
                 part.set_boundary(f"{_BOUNDARY_PREFIX}{number}_")
+
+
+@lru_cache(maxsize=6)  # Enough for the parts of one message.
+def _set_line_ends(encoded: str, linesep: str) -> bytes:
+    return encoded.encode().replace(b"\n", linesep.encode())
 
 
 @lru_cache(maxsize=1)
