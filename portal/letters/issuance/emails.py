@@ -24,7 +24,7 @@ from portal.signoffs.sign_on.links import is_link_open
 
 
 def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable[EditionView]) -> None:
-    """Email each recipient but the person who issued, attaching the fullest edition that they may read."""
+    """Queue one email per recipient, with the fullest edition that the recipient may read attached."""
     views = {view.edition: view for view in editions}
     attachments = {
         name: outbox.MailAttachment(build_file_name(view.projection), "application/pdf", view.file_digest)
@@ -39,12 +39,8 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     is_open = is_link_open(session, issue.letter_id)
     supporters = get_roll(session, issue.round_id, supporters=True) if is_open else ()
     left_out_ids = {line.member_id for line in supporters} - signatory_ids
-    staff = members.list_active_seats(session, None)
-    issuer_seat_ids = {seat.id for seat in staff if seat.person_id == issue.reserved_by}
     emails = []
     for member_id, recipient in iter_recipients(session, issue.round_id):
-        if recipient.id in issuer_seat_ids:
-            continue
         by_link = isinstance(recipient, RequestedSigner)
         is_entitled = member_id is None or member_id in (readers if by_link else merged_readers)
         edition = "addressee" if is_entitled and "addressee" in views else "public"

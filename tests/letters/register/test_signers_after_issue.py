@@ -226,9 +226,8 @@ def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
     issued.run(letters.withdraw_issue, reason=REASON)
     with pytest.raises(Conflict):
         issued.run(letters.withdraw_issue, reason=REASON)
-    recipients = list_recipients("letters/published")
-    assert list_recipients("letters/withdrawn") == recipients
-    assert len(recipients) == len(list_recipients("letters/issued")) + 1  # The person who issued it.
+    recipients = list_recipients("letters/issued")
+    assert list_recipients("letters/published") == list_recipients("letters/withdrawn") == recipients
     assert {EMAIL, SILENT} < set(recipients)
     context = dict(list_mail("letters/withdrawn"))[EMAIL]
     subject, body = render_email("letters/withdrawn", "en", context, get_mailer())
