@@ -1,4 +1,4 @@
-"""Removing or replacing a person also ends their account's seat at the company."""
+"""Staff choose whether a removed person's seat ends, and the successor can enrol or is told whom to ask."""
 
 from dataclasses import replace
 
@@ -7,17 +7,30 @@ import pytest
 
 from portal import db
 from portal.core.actor import StepUpProof, system_actor
-from portal.core.errors import StepUpRequiredError
+from portal.core.errors import Conflict, StepUpRequiredError
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import member_merge
 from portal.members import service as members
+from portal.members.people import access
 from portal.members.people import service as people
+from portal.signoffs.requests.service import resend_request
+from portal.signoffs.rounds import reminders
 from portal.signoffs.voiding.service import review_approvals
 from tests.dashboard.test_people import RIN, change, edit, entries, make_kana_contact, post_form
+from tests.sending.link_visitor import read_mail
 from tests.sending.test_colleagues import settle_endings
 from tests.signoffs.requests.conftest import draft
-from tests.signoffs.requests.helpers import EMAIL, PASSWORD, create_account, open_vote, send_request
+from tests.signoffs.requests.helpers import (
+    EMAIL,
+    PASSWORD,
+    anonymous_actor,
+    create_account,
+    latest_token,
+    manage,
+    open_vote,
+    send_request,
+)
 from tests.support.queued_mail import list_mail
 from tests.support.sessions import client_for, ensure_authenticator, next_code
 
@@ -66,32 +79,34 @@ def preview_successor(client, scenario, email=RIN.email):
     return lxml.html.fromstring(page.text).get_element_by_id("import")
 
 
-def import_successor(app, scenario, email=RIN.email, code=None):
+def import_successor(app, scenario, email=RIN.email, code=None, remove_account=True):
     client = client_for(app, scenario.staff.person_id)
     form = preview_successor(client, scenario, email)
     answers = {"person-2-1": "remove", "code": get_staff_code(scenario) if code is None else code}
+    answers |= {"offers_accounts": "1", "remove_account": ["1"] if remove_account else []}
     return client.post(form.action, data=dict(form.form_values()) | answers)
+
+
+def replace_signer(app, scenario, page, *, remove_account=True):
+    if page == "import":
+        import_successor(app, scenario, remove_account=remove_account)
+    else:
+        fields = {
+            "successor": "typed",
+            "name": RIN.name,
+            "email": RIN.email,
+            "code": get_staff_code(scenario),
+        }
+        edit(app, scenario, page, EMAIL, **fields, **({} if remove_account else {"remove_account": []}))
+    settle_endings(scenario)
 
 
 @both_levels
 @pytest.mark.parametrize("page", ["remove", "correct", "import"])
 def test_replaced_signer_loses_only_that_seat_and_the_letter_passes_on(app, draft, kana, page):
     give_seat(draft, kana, member=1)
-    if page == "import":
-        import_successor(app, draft)
-    else:
-        edit(
-            app,
-            draft,
-            page,
-            EMAIL,
-            successor="typed",
-            name=RIN.name,
-            email=RIN.email,
-            code=get_staff_code(draft),
-        )
+    replace_signer(app, draft, page)
     assert list_companies(kana) == [draft.member_ids[1]]
-    settle_endings(draft)
     assert entries(draft)[RIN.email].cases[0].signs
     assert sorted(mail.recipient for mail in list_mail("signoffs/request")) == [EMAIL, RIN.email]
 
@@ -108,6 +123,8 @@ def test_no_seat_ends_without_a_step_up_for_that_action(app, draft, kana):
     staff = replace(draft.staff, proof=StepUpProof(Permission.invitation_send, "other", draft.staff.at))
     with pytest.raises(StepUpRequiredError):
         db.run(people.remove_person, staff, member_id=draft.member_ids[0], email=EMAIL, about="removal")
+    with pytest.raises(StepUpRequiredError):
+        db.run(access.remove_account, staff, draft.member_ids[0], EMAIL, about="removal")
     assert entries(draft)[EMAIL].is_contact
     change(draft, people.remove_person, email=EMAIL)  # As a program does.
     assert list_companies(kana) == [draft.member_ids[0]]
@@ -155,3 +172,64 @@ def test_merge_does_not_bring_back_the_account_of_a_removed_address(draft):
     change(draft, people.remove_person, email=EMAIL)
     db.run(member_merge.merge_entry, draft.staff, kept_id=draft.member_ids[0], twin_id=draft.member_ids[1])
     assert list_companies(person) == []
+
+
+@pytest.mark.parametrize("page", ["remove", "correct", "import"])
+def test_seat_stays_if_staff_untick_the_box(app, draft, kana, page):
+    replace_signer(app, draft, page, remove_account=False)
+    assert list_companies(kana) == [draft.member_ids[0]]
+    assert entries(draft)[RIN.email].cases[0].signs
+
+
+def test_box_is_shown_only_for_a_seat_and_ignored_for_the_same_address(app, draft, kana):
+    change(draft, people.add_colleague, person=RIN)
+    client, path = client_for(app, draft.staff.person_id), f"/members/{draft.member_ids[0]}/people/correct"
+    assert "can still act" in client.get(path).text
+    assert "remove_account" not in client.get(f"{path}?person={entries(draft)[RIN.email].id}").text
+    assert (
+        "Details saved" in edit(app, draft, "correct", EMAIL, title="Chair", code=get_staff_code(draft)).text
+    )
+    assert list_companies(kana) == [draft.member_ids[0]]
+
+
+@pytest.mark.parametrize("level", ["standard"])
+def test_import_shows_the_box_before_it_removes_someone_with_a_seat(app, draft, kana):
+    client = client_for(app, draft.staff.person_id)
+    form = preview_successor(client, draft)
+    assert "remove_account" not in form.inputs
+    answers = {"person-2-1": "remove", "code": get_staff_code(draft)}
+    page = client.post(form.action, data=dict(form.form_values()) | answers)
+    assert lxml.html.fromstring(page.text).get_element_by_id("remove-account").checked
+    assert entries(draft)[EMAIL].is_contact
+
+
+@pytest.fixture
+def closed(draft, kana):
+    """A Strict letter that no longer takes answers."""
+    draft.carry()
+    return draft
+
+
+@pytest.mark.parametrize("page", ["remove", "import"])
+def test_confirmed_successor_can_enrol_when_no_letter_is_open(app, closed, page):
+    replace_signer(app, closed, page)
+    assert "Set up your account" in app.test_client().get(f"/sign/{latest_token()}").text
+    db.run(members.accept_invitation, anonymous_actor(), token=latest_token(), password=PASSWORD)
+    assert entries(closed)[RIN.email].seat.roles == {Role.signatory}
+
+
+def test_unconfirmed_successor_is_told_to_ask_the_association(app, closed):
+    change(closed, people.correct_person, email=EMAIL, person=RIN)
+    settle_endings(closed)
+    with pytest.raises(Conflict, match="needs an account first"):
+        change(closed, reminders.send_link, letter_id=closed.letter_id)
+    assert not read_mail(RIN.email)
+    manage(closed, resend_request)  # This ends the old links, so it is never refused.
+    client, path = app.test_client(), f"/sign/{latest_token()}"
+    opened = client.get(path)
+    csrf_token = lxml.html.fromstring(opened.text).xpath("string(//input[@name='csrf_token']/@value)")
+    for page in (opened, client.post(f"{path}/renew", data={"csrf_token": csrf_token})):
+        assert "ask the association" in page.text.lower()
+        assert "Email me a new link" not in page.text
+    (mail,) = read_mail(RIN.email)
+    assert "ask the association for one" in mail

@@ -17,9 +17,10 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.emails import build_link_secret
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.recipients import list_letter_signers
+from portal.signoffs.requests.service import renew_link
 from portal.signoffs.rounds.extension import extend_round
 from tests.sending.link_visitor import JANE, Visitor, find_last, read_mail
-from tests.sending.review_page import site  # noqa: F401 - a fixture
+from tests.sending.review_page import open_review, site  # noqa: F401 - a fixture
 from tests.sending.test_record_answer import ACME, add_colleague
 from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure
 from tests.support.scenarios.office import LETTER, LINES
@@ -134,3 +135,18 @@ def test_review_mentions_accounts_only_if_a_signer_has_none(office, vote):
             sending.check_review, office.staff, review=office.review(lines), rule="1", terms=terms
         )
         assert any("need accounts" in check.located_message.render("en") for check in checks) == warns
+
+
+@pytest.mark.parametrize("level", ["standard", "strict"])
+def test_review_says_that_staff_declare_authority_only_at_strict(site, level):  # noqa: F811
+    configure(assurance=level)
+    page = open_review(site)
+    assert ("you declare that each signer you invite" in page) == (level == "strict")
+    assert "staff declare or verify their signing authority" in page
+
+
+def test_older_link_offers_a_new_one_that_enrols(app, office, vote):
+    first, client = find_token(), app.test_client()
+    db.run(renew_link, anonymous_actor(), token=first)
+    assert "Email me a new link" in client.get(f"/sign/{first}").text
+    assert can_enrol(find_token())

@@ -20,6 +20,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.invitations.contacts import has_contact_invitation, invite_corrected_contact
 from portal.members.member_merge import list_company_ids
 from portal.members.people import service as people
+from portal.members.people.access import remove_account
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.signoffs.requests import holders, overview, succession
 from portal.signoffs.requests.endings import settle_ending
@@ -32,6 +33,8 @@ class Passing:
     campaign_ids: Collection[str]
     about: str
     successor: CompanyPerson | None = None
+    removes_account: bool = False
+    """Whether staff also chose to end the former address's seat at the company."""
 
 
 def correct_person(
@@ -125,6 +128,8 @@ def _lock_entry(session: Session, act: Actor, member_id: str, entry_id: str) -> 
 
 
 def _settle(session: Session, act: Actor, member_id: str, entry: PersonEntry, passing: Passing) -> None:
+    if passing.removes_account:
+        remove_account(session, act, member_id, entry.person.email, about=passing.about)
     settle_ending(
         session,
         act,

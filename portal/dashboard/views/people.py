@@ -9,7 +9,7 @@ from typing import Any, Final
 from flask import abort, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import RadioField, SelectField, SelectMultipleField, StringField
+from wtforms import BooleanField, RadioField, SelectField, SelectMultipleField, StringField
 from wtforms.validators import Length
 from wtforms.widgets import CheckboxInput
 
@@ -60,6 +60,8 @@ class _PersonForm(StepUpForm):
         option_widget=CheckboxInput(),
         validate_choice=False,  # A case that has changed since the page was shown is left alone.
     )
+    remove_account = BooleanField(_l("Also remove their account from this company"), default=True)
+    is_strict = False
     changes_roles = False
     """Whether saving may invite someone to a role, or end one."""
 
@@ -74,14 +76,15 @@ class _PersonForm(StepUpForm):
         self.cases.choices = [(stage.campaign_id, describe_case(stage, act.language)) for stage in stages]
         if not self.is_submitted():
             self.cases.data = [stage.campaign_id for stage in stages]
-        levels = {stage.assurance for stage in stages if stage.is_open(act.at)}
-        self.changes_roles = Assurance.strict in levels or (bool(levels) and db.fetch(has_two_person_rule))
+        self.is_strict = any(stage.assurance is Assurance.strict for stage in stages)
+        is_open = any(stage.is_open(act.at) for stage in stages)
+        self.changes_roles = self.is_strict or (is_open and db.fetch(has_two_person_rule))
 
     def get_actor(self) -> Actor:
         return self.verify_step_up() if self.changes_roles else current_actor()
 
     def get_passing(self, successor: CompanyPerson | None = None) -> changes.Passing:
-        return changes.Passing(self.cases.data or (), self.about, successor)
+        return changes.Passing(self.cases.data or (), self.about, successor, self.remove_account.data)
 
 
 @route(bp, "/members/<member_id>/people/new", Permission.member_edit, methods=["GET", "POST"])

@@ -40,17 +40,13 @@ def end_access(
     It can be sent new requests. With *pass_to_contact*, the worker gives the letters for which it was the
     signer to whoever is then the company's contact. The caller must check the permission to edit members.
 
-    Pages pass *about*, the binding of their step-up, and the address's seat at the company then ends too.
-    If `needs_step_up`, that raises `StepUpRequiredError` without a proof. The one proof also covers inviting
-    the successor. An API token cannot give a proof, so without *about* the seat stays.
+    Pages pass *about*, the binding of their step-up, which lets the worker invite the successor. If
+    `needs_step_up`, that raises `StepUpRequiredError` without a proof. A seat stays until `remove_account`.
     """
     confirmed_contact = None
     if about is not None and needs_step_up(session, member_id, email):
-        require_permission(act, Permission.seat_manage, member_id=member_id, to_look=True)
         require_permission(act, Permission.invitation_send, member_id=member_id, about=about)
         confirmed_contact = get_contact_binding(session, member_id)
-        if seat := find_seat(session, member_id, email, lock=True):
-            end_locked_seat(session, act, seat)
     key, member_ids = address_key(email), list_with_merged(session, member_id)
     endings = [EndedAccess(id=new_id(), member_id=entry, email_key=key, at=act.at) for entry in member_ids]
     session.add_all(endings)
@@ -71,8 +67,16 @@ def end_access(
     log.append(session, act, "members:access:ended", member_id, {"ending": ending_id})
 
 
+def remove_account(session: Session, act: Actor, member_id: str, email: str, *, about: str) -> None:
+    """End the address's seat at the company, if any. Call it after `end_access`, with the same step-up."""
+    if seat := find_seat(session, member_id, email, lock=True):
+        require_permission(act, Permission.seat_manage, member_id=member_id, to_look=True)
+        require_permission(act, Permission.invitation_send, member_id=member_id, about=about)
+        end_locked_seat(session, act, seat)
+
+
 def needs_step_up(session: Session, member_id: str, email: str) -> bool:
-    """Return True if the address has a seat to end, or was invited to a role that a successor may need."""
+    """Return True if the address has, or was invited to, a role that a successor may need."""
     offered = sa.select(Invitation.roles).filter_by(member_id=member_id, email_key=address_key(email))
     return bool(find_seat(session, member_id, email)) or any(session.scalars(offered).all())
 

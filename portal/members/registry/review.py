@@ -23,7 +23,7 @@ from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
 from portal.members.models import EndedAccess
 from portal.members.people import service as people
-from portal.members.people.access import needs_step_up
+from portal.members.people.access import find_seat, needs_step_up, remove_account
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry import service as registry
 from portal.members.registry.companies import CONTACT_FIELDS, SheetCompany, list_differing_identifiers
@@ -44,6 +44,8 @@ class Decisions:
     statuses: Mapping[str, bool] = field(default_factory=dict)
     left_ids: Collection[str] = ()
     copy_all: bool = False
+    removes_accounts: bool | None = None
+    """Whether removed people also lose their seats. None until staff have seen that choice."""
 
 
 @dataclass(frozen=True)
@@ -88,6 +90,8 @@ class ImportReview:
     problems: tuple[FieldError, ...]
     is_strict: bool
     needs_step_up: bool
+    accounts: tuple[tuple[str, str], ...]
+    """The member id and address of each removed person who has a seat."""
 
     @property
     def digest(self) -> str:
@@ -123,13 +127,13 @@ def review_import(
         row for row in plan.report.skipped if row.line not in listed
     )  # People are not skipped here.
     report = replace(plan.report, imported=len(listed), failed=parsed.report.failed, skipped=skipped)
-    ends_roles = any(
-        needs_step_up(session, company.member.id, entry.person.email)
+    removed = [
+        (company.member.id, entry.person.email)
         for company in companies
         if company.member and company.action.value == "update"
         for entry in company.people.entries
         if entry.role.value == "remove"
-    )
+    ]
     return ImportReview(
         plan.digest,
         report,
@@ -138,7 +142,8 @@ def review_import(
         reviewer.statuses,
         parsed.problems,
         reviewer.is_strict,
-        ends_roles,
+        any(needs_step_up(session, *person) for person in removed),
+        tuple(person for person in removed if find_seat(session, *person)),
     )
 
 
@@ -154,15 +159,18 @@ def apply_review(
     """Apply the decisions, and return how many members were added, updated or marked as having left.
 
     Raises `StaleDataError` unless *shown* is the review's digest, and `ValidationError` for impossible roles.
+    A preview that did not offer to remove the ``accounts`` is also stale.
     If the review ``needs_step_up``, raises `StepUpRequiredError` without a proof that is bound to *shown*.
     """
     review = review_import(session, act, data=data, choices=choices, decisions=decisions)
-    if review.digest != shown:
+    if review.digest != shown or (review.accounts and decisions.removes_accounts is None):
         raise StaleDataError(msg("The member list has changed since the preview. Preview the import again."))
     wanted = [company for company in review.companies if company.outcome in {"new", "changed"}]
     if errors := [FieldError(f"line {one.line}", error) for one in wanted if (error := one.people.error)]:
         raise ValidationError(errors)
     changed_ids = {_apply_company(session, act, company, step_up_binding(shown)) for company in wanted}
+    for member_id, email in review.accounts if decisions.removes_accounts else ():
+        remove_account(session, act, member_id, email, about=step_up_binding(shown))
     offered = [*review.absent, *(one.member for one in review.companies if one.member and one.may_leave)]
     if left_ids := [member.id for member in offered if member.id in decisions.left_ids]:
         set_has_left(session, act, member_ids=left_ids, has_left=True)

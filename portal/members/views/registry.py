@@ -192,7 +192,10 @@ def _read_decisions() -> Decisions:
     """Read the preview's controls. A default is sent as an empty value, so it can follow other changes."""
     form, current = request.form, set(request.form.getlist("current"))
     statuses = {status: status in current for status in form.getlist("status")}
-    return Decisions(form.to_dict(), statuses, set(form.getlist("left")), "copy_all" in form)
+    removes_accounts = "remove_account" in form if "offers_accounts" in form else None
+    return Decisions(
+        form.to_dict(), statuses, set(form.getlist("left")), "copy_all" in form, removes_accounts
+    )
 
 
 def _encode_table(data: bytes | str) -> str:

@@ -74,12 +74,7 @@ def invite_as_needed(
 
 def invite_if_stranded(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> None:
     """Invite a signer who could use a code when the request was sent, but now needs an account."""
-    if (
-        stage.assurance is Assurance.standard
-        and links.list_needing_sign_in(session, [row], stage)
-        and not signers.is_pending(session, row.invitation_id)
-        and not signers.has_account(session, row.email)
-    ):
+    if stage.assurance is Assurance.standard and links.is_stranded(session, row, stage):
         row.invitation_id = signers.invite_viewer(
             session, act, _to_invitee(row), keep=_list_other_invitations(session, stage)
         )

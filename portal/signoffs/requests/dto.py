@@ -73,6 +73,8 @@ class LinkView:
     """For a colleague who is copied, the person whose signature is needed."""
     adds_to_account: bool = False
     """Whether the invitation that the link opens is for someone who already has an account."""
+    must_ask_association: bool = False
+    """Whether the holder needs an invitation that a new link would not bring."""
 
     @property
     def round_id(self) -> str | None:

@@ -7,6 +7,7 @@ each ending, unless the page or API call that caused it has already done so.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
 from typing import Any
@@ -17,13 +18,14 @@ from sqlalchemy.orm import Session
 from portal.campaigns.service import lock_campaign
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
+from portal.core.errors import Conflict
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.member_merge import get_company_id, list_company_ids
 from portal.members.people.access import find_ending, get_contact_binding
 from portal.members.people.colleagues import CompanyPerson
-from portal.signoffs.requests import accounts, case, copies, dispatch
+from portal.signoffs.requests import accounts, case, copies, dispatch, links
 from portal.signoffs.requests.models import CASE_ID, HAS_ENDED, SignatureRequest, is_only_for_works
 
 
@@ -41,7 +43,8 @@ def settle_ending(
 
     The successor is emailed about each open letter, and about the newest. A signer who needs an invitation
     with a role is appointed only if *about* is the binding of the actor's step-up proof; Status otherwise
-    shows that the company has no signer. Idempotent. The caller must check permissions.
+    shows that the company has no signer. A closed letter passes on regardless, but no link is emailed to
+    someone who could not use it. Idempotent. The caller must check permissions.
     """
     query = sa.select(SignatureRequest, CASE_ID).where(
         SignatureRequest.member_id.in_(list_company_ids(session, member_id)),
@@ -112,7 +115,14 @@ def _send_link(
     row = case.get_letter_request(session, row, stage.letter_id)
     if stage.is_open(act.at):
         accounts.invite_as_needed(session, act, [row], stage, about)
-    if stage.is_open(act.at) or is_newest:
+    elif not is_newest:
+        return
+    elif not row.for_works:
+        with suppress(Conflict):  # No answer is due, so an obstacle to inviting must not prevent the removal.
+            if stage.assurance is Assurance.strict and about is not None:
+                accounts.invite_as_needed(session, act, [row], stage, about)
+            accounts.invite_if_stranded(session, act, row, stage)
+    if not links.is_stranded(session, row, stage):
         dispatch.email_link(session, act, row)
 
 

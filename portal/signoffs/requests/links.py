@@ -175,6 +175,23 @@ def list_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], sta
     }
 
 
+def is_stranded(session: Session, row: SignatureRequest, stage: Stage) -> bool:
+    """Return True if the holder must sign in, has no account, and the request carries no invitation."""
+    return bool(list_needing_sign_in(session, [row], stage)) and _is_uninvited(session, row)
+
+
+def _is_uninvited(session: Session, row: SignatureRequest) -> bool:
+    return not (signers.is_pending(session, row.invitation_id) or signers.has_account(session, row.email))
+
+
+def must_ask_association(session: Session, row: SignatureRequest, stage: Stage) -> bool:
+    """Return True if the holder needs an account, and a link that they renew could not create one."""
+    if stage.assurance is Assurance.standard and row.sent_by_staff:  # Renewing invites them.
+        return False
+    emailed = row if row.invitation_id else case.get_letter_request(session, row, stage.letter_id)
+    return is_stranded(session, emailed, stage)
+
+
 def needs_second_factor(session: Session, stage: Stage) -> bool:
     """Return True if every signer needs two-step verification. Supporters cannot be given accounts."""
     return members.get_association(session).second_factor_for_all and not stage.for_supporter
@@ -234,6 +251,7 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
         for_supporter=stage.for_supporter,
         bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, linked, stage),
         needs_invitation=must_sign_in and not can_enrol and not signers.has_account(session, row.email),
+        must_ask_association=must_sign_in and must_ask_association(session, linked, stage),
     )
 
 
@@ -306,6 +324,7 @@ def queue_request_emails(
             "for_works": is_only_for_works(row),
             "signer": signer_names.get(row.member_id, ""),
             "needs_sign_in": row.id in signing_in,
+            "is_uninvited": row.id in signing_in and _is_uninvited(session, row),
             "has_answered": purpose is Purpose.link
             and stage.is_open(act.at)
             and row.member_id not in former_ids

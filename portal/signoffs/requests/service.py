@@ -422,9 +422,10 @@ class Renewal:
 def get_renewal(session: Session, _act: Actor, *, token: str, secrets: Secrets = ()) -> Renewal:
     """Return where a new link would go. Raises `NotFound` for an unknown token or a replaced signer.
 
-    With the installation's *secrets*, *token* can also be that of a download link.
+    With the installation's *secrets*, *token* can also be that of a download link. There is no
+    renewal for someone whom the association must invite first.
     """
-    row = _get_current_request(session, token, secrets)
+    row = _get_renewable_request(session, _act.at, token, secrets)
     return Renewal(links.mask_email(row.email), row.language)
 
 
@@ -434,7 +435,7 @@ def renew_link(session: Session, act: Actor, *, token: str, secrets: Secrets = (
     A signer whom staff chose, and who now needs an account, is invited. Needs no permission. Raises
     `NotFound` as `get_renewal` does, and `RateLimitExceeded`.
     """
-    row = _get_current_request(session, token, secrets)
+    row = _get_renewable_request(session, act.at, token, secrets)
     stage = lock_stage(session, get_letter_id(session, row), row.member_id)
     if row not in dispatch.lock_current(session, stage.letter_id, [row.member_id]):
         raise NotFound
@@ -444,6 +445,13 @@ def renew_link(session: Session, act: Actor, *, token: str, secrets: Secrets = (
         accounts.invite_if_stranded(session, system_actor(act.at, act.language), row, stage)
     dispatch.email_link(session, act, row)
     log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})
+
+
+def _get_renewable_request(session: Session, at: datetime, token: str, secrets: Secrets) -> SignatureRequest:
+    row = _get_current_request(session, token, secrets)
+    if links.must_ask_association(session, row, case.choose_stage(session, at, row)):
+        raise NotFound
+    return row
 
 
 def _get_current_request(session: Session, token: str, secrets: Secrets) -> SignatureRequest:

@@ -33,7 +33,7 @@ from portal.signoffs.models import Reminder, ReminderStage, RollEntry, Round, Ro
 from portal.signoffs.requests import accounts, dispatch
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
-from portal.signoffs.requests.links import Purpose, has_left
+from portal.signoffs.requests.links import Purpose, has_left, is_stranded
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import Stage, awaits_answer, lock_stage
 from portal.signoffs.rounds.extension import get_deadline_extensions
@@ -403,6 +403,10 @@ def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -
             raise Conflict(_explain_missing_link(result))
         is_request = result.spent or (stage.round is None and stage.takes_comments)
         accounts.invite_if_stranded(session, act, row, stage)
+        if is_stranded(session, row, stage):
+            raise Conflict(
+                msg("%(email)s needs an account first. Invite them from the Members page.", email=row.email)
+            )
         dispatch.email_requests(session, act, [row], stage, Purpose.ask if is_request else Purpose.link)
         log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})
     return FollowUp(row.email if row else None, result, was_locked)
