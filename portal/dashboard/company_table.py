@@ -42,6 +42,7 @@ from portal.signoffs.service import APPROVALS, Decision
 from portal.web.components.table_view import TableListing
 from portal.web.components.tables import TablePage, get_page_bounds
 from portal.works import service as works
+from portal.works.submissions.latest import mark_reopened
 
 Contacts = Mapping[str, LastContact]
 _EARLIER_ANSWER_LABELS = {
@@ -119,6 +120,7 @@ def load_rows(
     unsigned = {}
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
         unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
+    submissions = mark_reopened(session, submissions)
     outdated = _find_outdated_answers(session, round_, page.rows, latest) if round_ else {}
     former_ids = list_former_ids(session)
     return listing.with_page(page), tuple(

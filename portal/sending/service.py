@@ -416,7 +416,19 @@ def _get_or_create_members(session: Session, act: Actor, matches: Iterable[Match
         ids[match.key] = (
             match.member or members.create_member(session, act, row=row, require_reading=False)
         ).id
+        _fill_contact_address(session, act, match)
     return ids
+
+
+def _fill_contact_address(session: Session, act: Actor, match: Match) -> None:
+    """Store the signer's address if the member list names the same person without one."""
+    member, signer = match.member, match.signer
+    if member and not member.contact_email and signer.name and member.contact_name == signer.name:
+        row = replace(members.MemberRow.from_view(member), contact_email=signer.email)
+        if act.may(Permission.member_edit) and not get_member_row_errors(row, require_reading=False):
+            members.edit_member(
+                session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
+            )
 
 
 def _bind_issuers(

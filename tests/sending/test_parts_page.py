@@ -196,6 +196,14 @@ def test_review_repeats_a_doubt_unless_it_was_corrected(user, label, remains):
     assert ("Body: “Bargefolk”" in review.text) is remains
 
 
+def test_review_does_not_repeat_an_accepted_subject(user):
+    text = "Dear Ms Cole,\n\nCopying of printed music\n\nPlease wait for us.\n\nYours sincerely,"
+    assert "Subject: “Copying of printed music”" in user.start(text=text).page
+    review = user.client.get(user.submit().response.location.replace("signers", "review") + "?sign_on=1")
+    assert review.status_code == 200
+    assert "wrong part of the letter" not in review.text
+
+
 def paste(user, notices, status=200, **fields):
     document = json.dumps(source_to_json(FINISHED, EditorMode.body))
     return user.start(status, text_document=document, paste_notices=notices, **fields)

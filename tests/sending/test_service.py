@@ -12,6 +12,7 @@ from portal.core.actor import system_actor
 from portal.core.digest import hash_token
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
+from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.invitations.joining import join_as_contact
 from portal.members.models import Invitation, Member
@@ -43,6 +44,15 @@ def test_sole_staff_user_sends_letter_without_step_up(office):
     assert [line.names for line in roll] == [{"en": "Acme, Inc."}, {"ja": "株式会社青空"}]
     assert roll[0].member_id == office.members["Acme, Inc."]
     assert list_mail(office) == ["signoffs/request"] * 2
+
+
+@pytest.mark.parametrize(("name", "stored"), [("Hal Wood", "hal@ochre.example"), ("Hal Stone", "")])
+def test_sending_fills_in_the_missing_address_of_the_same_contact(office, name, stored):
+    row = members.MemberRow(names={"en": "Ochre"}, country="AU", contact_name="Hal Wood")
+    db.run(members.create_member, office.staff, row=row, require_reading=False)
+    office.send(f"Ochre, {name}, hal@ochre.example", act=replace(office.staff, proof=None))
+    assert office.column("SELECT contact_email FROM member WHERE contact_name = 'Hal Wood'") == [stored]
+    assert list_mail(office) == ["signoffs/request"]
 
 
 def test_concurrent_sends_open_one_round(office_on_each_database):

@@ -239,7 +239,9 @@ def test_proposal_is_shown_only_to_staff_and_its_company_until_countersigned(sit
     assert NEW not in signer.client.get(signer.path).text
     assert NEW not in site.get(site.member(1), f"{status}/sign")
     signer.confirm(signer.start())
-    assert NEW in signer.client.get(f"{status}/sign").text
+    page = signer.client.get(f"{status}/sign").text
+    assert NEW in page
+    assert "has accepted it and you have then signed or confirmed it" in page
     scenario.submissions.clear()
     scenario.carry(1, 2)
     for path in ("/", status):

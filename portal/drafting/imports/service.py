@@ -101,7 +101,12 @@ def create_imported_letter(
     title = campaigns.get_campaign(session, act, campaign_id).title
     document = imported.to_document(str(get_localized_text(title, next(iter(imported.texts)))))
     notices = [asdict(notice) for notice in imported.notices]
-    doubts = [[block.text, block.part] for block in imported.assignments if block.is_doubtful]
+    # The import has asked about the subject, which heads every later page, so Review does not ask again.
+    doubts = [
+        [block.text, block.part]
+        for block in imported.assignments
+        if block.is_doubtful and block.part is not Part.subject
+    ]
     letter = _add_own_letter(
         session,
         act,

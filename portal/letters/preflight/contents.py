@@ -17,6 +17,7 @@ from portal.signoffs.dto import IssuanceSnapshot, RollLine
 from portal.signoffs.quorum.evaluation import Tally, VoteChoice
 from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.rounds.queries import get_roll_line, get_round_row
+from portal.signoffs.schedule.missing_titles import find_missing_titles
 from portal.signoffs.schedule.snapshots import count_disputed_works
 from portal.signoffs.sign_on.models import select_pending_count
 from portal.signoffs.supporters import Supporter
@@ -119,13 +120,11 @@ def _count_works(
     cited = frozen.frame.get("published_list")
     unanswered = count_unanswered(session, cited["check"]) if cited else {}
     signed_ids = [submission_id for submission_id in signed_submissions.values() if submission_id]
+    missing = find_missing_titles(session, frozen.round_id, frozen.campaign_id, frozen.signoffs)
     return WorksContents(
         scheduled=Visibility(public, visible - public, len(listed) - visible),
         disputed=count_disputed_works(session, frozen.round_id, frozen.campaign_id, frozen.signoffs),
-        unsigned=works.count_unsigned_works(
-            session,
-            {submission.id: signed_submissions[member_id] for member_id, submission in latest.items()},
-        ),
+        unsigned=sum(len(titles.unsigned) for titles in missing.values()),
         unaccepted_lists=sum(
             submission.state is not works.ListState.accepted
             for member_id, submission in latest.items()

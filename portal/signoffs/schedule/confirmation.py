@@ -14,7 +14,9 @@ from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import list_unissued_rounds
+from portal.signoffs.schedule.missing_titles import find_missing_titles
 from portal.works import service as works
+from portal.works.submissions.latest import mark_reopened
 
 
 def find_unsigned_lists(
@@ -25,20 +27,26 @@ def find_unsigned_lists(
 ) -> dict[str, works.SubmissionView]:
     """Return, by member id, the current submissions that differ from what these approvals cover.
 
-    A returned list is not included, because it cannot be signed. Pass the members' latest *submissions* if
-    they are already loaded. The caller checks access.
+    A list that its member reopened is included once the letter would lack a title. One that staff returned is
+    not, because it cannot be signed. Pass the members' latest *submissions* if they are already loaded.
+    The caller checks access.
     """
-    signed = {signoff.member_id: signoff.submission_digest for signoff in signoffs if signoff.approves}
+    signed = {signoff.member_id: signoff for signoff in signoffs if signoff.approves}
     if not signed or not has_schedule(view.frame):
         return {}
     if submissions is None:
         submissions = works.get_latest_submissions_for(session, view.campaign_id, signed)
-    return {
-        member_id: latest
-        for member_id, latest in submissions.items()
-        if latest.state is not works.ListState.returned
-        and latest.digest != signed.get(member_id, latest.digest)
-    }
+    unsigned = {}
+    for member_id, latest in mark_reopened(session, submissions).items():
+        if member_id not in signed or latest.state is works.ListState.returned:
+            continue
+        if latest.state is works.ListState.draft:
+            has_changed = bool(find_missing_titles(session, view.id, view.campaign_id, [signed[member_id]]))
+        else:
+            has_changed = latest.digest != signed[member_id].submission_digest
+        if has_changed:
+            unsigned[member_id] = submissions[member_id]
+    return unsigned
 
 
 def handle_list_submitted(act: Actor, payload: Mapping[str, Any]) -> None:

@@ -46,7 +46,10 @@ _EARLIER_LIST: Final = (
 _SEVERAL_WORKS: Final = (
     rf"{_QUOTED}.*(?:(?:と|及び|および|and) ?{_QUOTED}|(?:ほか|他|など|等)(?:多数|\d+\w+)?)"
 )
-_NOT_A_TITLE: Final = re.compile(f"{_PLACEHOLDER}|{_HEADING}|{_NOTE}|{_EARLIER_LIST}|{_SEVERAL_WORKS}")
+_PLACEHOLDER_WITH_NOTE: Final = rf"(?:{_PLACEHOLDER}) ?[-–—,;:.(、。] ?(?:{_NOTE}|to follow|tb[acd])"
+_NOT_A_TITLE: Final = re.compile(
+    f"{_PLACEHOLDER}|{_PLACEHOLDER_WITH_NOTE}|{_HEADING}|{_NOTE}|{_EARLIER_LIST}|{_SEVERAL_WORKS}"
+)
 _CONTACT_DETAILS: Final = re.compile(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
 
 

@@ -14,10 +14,12 @@ from portal.core.permissions import Permission
 from portal.signoffs import tally
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
-from portal.signoffs.dto import SignoffView
+from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.requests.stage import Stage
+from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.schedule.changes import LetterChanges, get_letter_changes
+from portal.signoffs.schedule.missing_titles import MissingTitles, find_missing_titles
 from portal.signoffs.views.answers import keep_answer, process_answer, render_signing_page, restore_approval
 from portal.signoffs.views.base import bp
 from portal.web.access import route
@@ -68,6 +70,36 @@ def _is_signature_missing(campaign_id: str) -> bool:
     return round_id is not None and not db.fetch(
         tally.get_member_signoff, round_id, act.member_id or "", act.at
     )
+
+
+@bp.app_template_global("find_outdated_approval")
+def _find_outdated_approval(saved: works.ListView) -> SignoffView | None:
+    """Return the company's approval in the open round, if its list has been reopened or replaced since."""
+    round_id = open_round_id(saved.campaign_id)
+    answers = (
+        db.fetch(tally.get_member_signoff, round_id, saved.member_id, current_actor().at) if round_id else {}
+    )
+    answer = answers.get(saved.member_id)
+    if not (answer and answer.approves and (saved.count or answer.submission_id)):
+        return None
+    is_signed = not saved.open and saved.submission and saved.submission.digest == answer.submission_digest
+    return None if is_signed else answer
+
+
+@bp.app_template_global("find_own_missing_titles")
+def _find_own_missing_titles(campaign_id: str, answer: SignoffView) -> MissingTitles | None:
+    """Return the titles of the user's company that the letter leaves out, if any."""
+    missing = db.fetch(find_missing_titles, answer.round_id, campaign_id, [answer])
+    return missing.get(current_actor().member_id or "")
+
+
+@bp.app_template_global("list_missing_titles")
+def _list_missing_titles(view: RoundView) -> list[tuple[RollLine, MissingTitles]]:
+    """Return, for staff, each signatory whose list has changed, and the titles that the letter leaves out."""
+    act = current_actor()
+    answers = db.fetch(tally.current_signoffs, view.id, act.at) if act.is_staff else {}
+    missing = db.fetch(find_missing_titles, view.id, view.campaign_id, answers.values())
+    return [(db.fetch(get_roll_line, view.id, member_id), titles) for member_id, titles in missing.items()]
 
 
 @bp.app_template_global()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
@@ -98,6 +99,16 @@ def list_returned_submission_ids(session: Session, submission_ids: tuple[str, ..
     """
     query = _select_with_state().where(Submission.id.in_(submission_ids), WorksList.reason.is_not(None))
     return frozenset(session.scalars(query.with_only_columns(Submission.id)) if submission_ids else ())
+
+
+def mark_reopened(session: Session, latest: Mapping[str, SubmissionView]) -> dict[str, SubmissionView]:
+    """Return *latest* with the state ``draft``, not ``returned``, for the lists that members reopened."""
+    ids = {view.id for view in latest.values() if view.state is ListState.returned}
+    reopened = ids - list_returned_submission_ids(session, tuple(sorted(ids)))
+    return {
+        member_id: replace(view, state=ListState.draft) if view.id in reopened else view
+        for member_id, view in latest.items()
+    }
 
 
 def _latest_by_member(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:

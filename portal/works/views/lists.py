@@ -24,6 +24,7 @@ from portal.web.responses import flash_and_redirect, flash_undo_and_redirect
 from portal.works import filters, service, stats, tasks
 from portal.works.formats import spreadsheet
 from portal.works.forms import SubmitListForm, UploadForm, WorkForm
+from portal.works.submissions.latest import mark_reopened
 from portal.works.views import charts
 from portal.works.views.base import (
     COLUMN_LABELS,
@@ -88,7 +89,7 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
         if participant.state in {"invited", "joined"}
     ]
     views = db.fetch(members.load_members, joined)
-    submissions = db.fetch(service.get_latest_submissions, campaign_id)
+    submissions = db.fetch(mark_reopened, db.fetch(service.get_latest_submissions, campaign_id))
     lists = [
         filters.MemberListRow(
             member_id, member.names, member.reading, member.category, member.kind, submissions.get(member_id)
@@ -247,7 +248,8 @@ def submit(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
     view = db.read(service.get_works_list, act, **scope)
-    form = SubmitListForm(data={"version": view.version}).prepare(
+    last_choice = view.consent.value if view.submission and not view.submission.by_staff else None
+    form = SubmitListForm(data={"version": view.version, "consent": last_choice}).prepare(
         for_statement=is_for_statement(act, campaign_id)
     )
     if form.validate_on_submit():

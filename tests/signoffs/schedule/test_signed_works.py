@@ -4,6 +4,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
+from lxml import html
 
 from portal import db
 from portal.core.errors import StaleDataError
@@ -168,6 +169,65 @@ def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, sc
     )
     scenario.sign(2)
     assert run_worker(scenario) == "carried"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("change", [edit, submit])
+def test_everyone_is_told_which_titles_an_unsigned_rename_leaves_out(site, scenario, change):
+    submit(scenario, 2, OLD, SECRET)
+    send_for_signature(scenario)
+    for member in range(3):
+        scenario.sign(member)
+    change(scenario, 2, OLD, NEW)
+    assert run_worker(scenario) == "open"
+    path = f"/rounds/{scenario.round.id}"
+
+    def read(reader, url, *, sees_new=True):
+        page = site.get(reader, url)
+        assert f"Removed or changed after signing: {SECRET.title}" in page
+        assert (f"New titles that are not signed: {NEW.title}" in page) == (NEW.title in page) == sees_new
+        return page
+
+    page = read(site.member(2), f"/campaigns/{scenario.campaign_id}/works")
+    assert "Review and sign" in page
+    assert "Submit list" not in page
+    assert "Your list has been submitted" not in page
+    read(scenario.staff, path, sees_new=change is submit)
+    scenario.carry(0)
+    read(scenario.officers[0], path, sees_new=change is submit)
+    scenario.countersign()
+    scenario.freeze()
+    assert "may be listed publicly" not in read(site.member(2), f"{path}/sign")
+
+
+@pytest.mark.integration
+def test_reopened_list_is_not_shown_as_returned_and_keeps_its_listing(site, scenario):
+    submit(scenario, 0, OLD)
+    scenario.open()
+    scenario.sign(0)
+    run_as(scenario, 0, reopen_list)
+    path, lists = f"/rounds/{scenario.round.id}", f"/campaigns/{scenario.campaign_id}/works"
+    status = site.get(scenario.staff, path)
+    assert "Reopened by the company" in status
+    assert "List changed after signing" not in status
+    overview = html.fromstring(site.get(scenario.staff, lists))
+    assert "Returned" not in overview.xpath("string(//tbody)")
+    assert "Returned" not in site.get(scenario.staff, overview.xpath("//tbody//th/a/@href")[0])
+    form = html.fromstring(site.get(site.member(0), f"{lists}/submit"))
+    assert form.xpath("//input[@name='consent'][@checked]/@value") == ["public"]
+    assert "Submitting is not signing" in form.text_content()
+
+
+@pytest.mark.integration
+def test_work_deleted_before_signing_is_not_reported_as_added(site, scenario):
+    submit(scenario, 0, OLD)
+    scenario.open()
+    edit(scenario, 0)
+    scenario.submissions.clear()
+    scenario.carry()
+    page = site.get(scenario.officers[0], f"/rounds/{scenario.round.id}")
+    assert "signed without a list" in page
+    assert "added or renamed" not in page
 
 
 def test_changed_list_warning_stays_during_an_objection_period(site, scenario):

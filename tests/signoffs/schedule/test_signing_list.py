@@ -62,3 +62,8 @@ def test_references_to_an_earlier_list_or_several_works_are_doubted():
     ]
     lines += ["No changes", "Already sent", "「海」と「山」", "『海』ほか3点"]
     assert list(filter(is_doubtful, [*lines, "同じ空の下", "昨年の雪", "Same Old Song"])) == lines
+
+
+def test_placeholder_followed_by_a_note_is_doubted():
+    lines = ["Nil - will send later", "None (list to follow)", "N/A, see attached"]
+    assert list(filter(is_doubtful, [*lines, "Nil by Mouth", "No, No, Nanette"])) == lines

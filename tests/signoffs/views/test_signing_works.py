@@ -108,7 +108,7 @@ def test_preview_offers_to_sign_only_a_plain_approval_of_the_letter_shown(link, 
 
 
 def test_link_says_that_a_list_is_kept_and_retyped_titles_are_listed_once(site, link, signed_titles):
-    assert "or for one that it follows up, is kept" in link.text
+    assert "The letter lists the signers’ works. If your company has already given a list" in link.text
     link.press("Approve and sign", works_titles="星の航海士\n灯2", **ANSWER).enter_code()
     page = open_link(site).press("Approve and sign", works_titles="『星の航海士』『灯２』『山』", **ANSWER)
     page.enter_code().press("Sign with these details")
@@ -154,6 +154,7 @@ def test_signer_corrects_one_title_and_keeps_every_other_detail(site, round_id, 
     page = link.open(f"/rounds/{round_id}/sign").press("View list").press("Edit list")
     page = follow(page, "Snu").press("Save", title="Sun")
     assert signed_titles() == ["Snu", "Moon"]
+    assert "Submit list" not in page.text
     follow(page, "Review and sign").press("Approve and sign")
     rows = db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
     assert list(rows) == [replace(first, title="Sun"), second]
