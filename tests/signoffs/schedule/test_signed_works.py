@@ -197,7 +197,9 @@ def test_everyone_is_told_which_titles_an_unsigned_rename_leaves_out(site, scena
     read(scenario.officers[0], path, sees_new=change is submit)
     scenario.countersign()
     scenario.freeze()
-    assert "may be listed publicly" not in read(site.member(2), f"{path}/sign")
+    page = read(site.member(2), f"{path}/sign")
+    assert "may be listed publicly" not in page
+    assert "You have not submitted" not in page
 
 
 @pytest.mark.integration
