@@ -52,7 +52,7 @@ def show_authority_claim(director: Director) -> None:
 
 
 def show_disabled_account(director: Director) -> None:
-    """Show an active and a disabled account to an administrator."""
+    """Show an active and a disabled account to an administrator, and the form for a new signer."""
     act = staff(Role.administrator)
     person = db.run(
         identity.create_person, act, email="gone@ginga-doga.example", name="銀河 去", language="ja"
@@ -66,6 +66,7 @@ def show_disabled_account(director: Director) -> None:
         number = walker.page.evaluate("() => document.querySelectorAll('main form').length - 1")
         check_navigation(walker, send(walker.page, number), "/people/* without a proof", status=422)
         walker.visit(f"/people/{person.id}")
+        walker.visit(f"/members/{director.member_of('shota')}/people/signer")
 
     db.run(members.disable_person, act, person_id=person.id)
     director.run_as("sakura", scene)
