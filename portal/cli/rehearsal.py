@@ -6,6 +6,7 @@ import atexit
 import gc
 import importlib
 import sys
+import threading
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -120,12 +121,14 @@ def rehearse(
 
 
 def _prepare_rehearsal() -> Workspace:
-    """Open the workspace, then import the application while the workspace's database is being created."""
+    """Open the workspace, then import the application while the database is created and the fonts load."""
     with pause_gc():
+        from portal.lib.pdf.text.font_files import preload_faces
         from portal.models import load_models
         from portal.rehearsal import schema
 
         workspace = click.get_current_context().with_resource(schema.open_workspace())
+        threading.Thread(target=preload_faces).start()
         importlib.import_module("portal.rehearsal.runner")
         importlib.import_module("portal.worker")
         load_models()  # The migrations would, but they may run in a subprocess.

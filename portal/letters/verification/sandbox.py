@@ -20,18 +20,16 @@ _PRELOADED_MODULES = (
     "portal.letters.pdf.letter",
     "pyhanko.sign.validation",
 )
-_PRELOADED_FONTS = ("NotoSerifJP-Regular", "NotoSerifJP-Bold", "NotoSansJP-Regular")
 
 
 def _preload() -> None:
     """Load the code and fonts that nearly every letter needs. No file to verify is known yet."""
     with pause_gc():
-        from portal.lib.pdf.text.font_files import load_face
+        from portal.lib.pdf.text.font_files import preload_faces
 
         for module in _PRELOADED_MODULES:
             importlib.import_module(module)
-        for font in _PRELOADED_FONTS:
-            load_face(font)
+        preload_faces()
         gc.freeze()
 
 

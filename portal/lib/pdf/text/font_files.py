@@ -188,6 +188,12 @@ def load_face(name: str) -> FontFace:
     return FontFace(name, _read_font_file(name))
 
 
+def preload_faces() -> None:
+    """Load the large faces that nearly every letter needs. Most of the work releases the GIL."""
+    for name in ("NotoSerifJP-Regular", "NotoSerifJP-Bold", "NotoSansJP-Regular"):
+        load_face(name)
+
+
 def _read_font_file(name: str) -> bytes:
     entry = load_font_catalogue()[name]
     data = gzip.decompress((FONTS_DIR / entry["file"]).read_bytes())
