@@ -144,6 +144,7 @@ def store_signers(session: Session, letter_id: str, signers: Sequence[Signer]) -
             company=signer.company,
             picked_id=signer.member_id,
             is_new=signer.is_new,
+            company_reading=signer.company_reading,
             **get_signer_fields(signer),
         )
         for number, signer in enumerate(signers, 1)
@@ -163,7 +164,13 @@ def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]
     query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
     rows = session.scalars(query.order_by(PlannedSigner.number))
     signers = tuple(
-        Signer(row.company, member_id=row.picked_id, is_new=row.is_new, **get_signer_fields(row))
+        Signer(
+            row.company,
+            member_id=row.picked_id,
+            is_new=row.is_new,
+            company_reading=row.company_reading,
+            **get_signer_fields(row),
+        )
         for row in rows
     )
     return tuple(_update_contacts(session, letter_id, signers)) if signers else ()

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.kana import to_katakana
 from portal.drafting.service import LetterView
 from portal.drafting.text.document import check_text
 from portal.identity.people.email_addresses import address_key, get_email_error
@@ -64,6 +65,15 @@ class Match:
     def names(self) -> Mapping[str, str]:
         """The company's names as they will be printed."""
         return self.member.names if self.member else build_member_row(self.signer).names
+
+    @property
+    def reading(self) -> str:
+        """The member's phonetic name, or else the one in the list if the registry would accept it."""
+        if self.member and self.member.reading:
+            return self.member.reading
+        row = members.MemberRow(names={}, reading=to_katakana(self.signer.company_reading).strip())
+        errors = get_member_row_errors(row) if row.reading else ()
+        return "" if any(error.where == "name_kana" for error in errors) else row.reading
 
     @property
     def is_renamed(self) -> bool:

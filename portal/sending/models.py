@@ -31,6 +31,7 @@ class PlannedSigner(Base):
         server_default=sa.false(), comment="confirmed not to be a similar member"
     )
     title: Mapped[str] = mapped_column(sa.Text, server_default=sa.text("''"), comment="job title, if entered")
+    company_reading: Mapped[str] = mapped_column(sa.Text, server_default=sa.text("''"))
 
 
 class LetterTerms(Base):

@@ -159,6 +159,8 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         ),
         *(_build_new_line(match, country) for match in matches if match.member is None),
     )
+    readings = {match.key: match.reading for match in matches}
+    lines = tuple(replace(line, reading=readings.get(line.member_id, line.reading)) for line in lines)
     rounds = list_letter_rounds(session, letter_id)
     open_round = next((view for view in rounds if view.accepts_answers(act.at) or view.is_paused), None)
     return Review(

@@ -408,7 +408,7 @@ def _get_or_create_members(session: Session, act: Actor, matches: Iterable[Match
     """Return the member ids by `Match.key`, creating the companies that are new."""
     country, ids = members.get_default_country(session), {}
     for match in matches:
-        row = build_member_row(match.signer, country)
+        row = replace(build_member_row(match.signer, country), reading=match.reading)
         named = replace(row, contact_name=match.signer.name)
         # The registry is stricter about a person's name than a request is, and must not stop the letter.
         if not (match.member or get_member_row_errors(named, require_reading=False)):
@@ -416,19 +416,23 @@ def _get_or_create_members(session: Session, act: Actor, matches: Iterable[Match
         ids[match.key] = (
             match.member or members.create_member(session, act, row=row, require_reading=False)
         ).id
-        _fill_contact_address(session, act, match)
+        _complete_member(session, act, match)
     return ids
 
 
-def _fill_contact_address(session: Session, act: Actor, match: Match) -> None:
-    """Store the signer's address if the member list names the same person without one."""
+def _complete_member(session: Session, act: Actor, match: Match) -> None:
+    """Store a missing reading, and the signer's address if the member list names them without one."""
     member, signer = match.member, match.signer
-    if member and not member.contact_email and signer.name and member.contact_name == signer.name:
-        row = replace(members.MemberRow.from_view(member), contact_email=signer.email)
-        if act.may(Permission.member_edit) and not get_member_row_errors(row, require_reading=False):
-            members.edit_member(
-                session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
-            )
+    if member is None or not act.may(Permission.member_edit):
+        return
+    stored = members.MemberRow.from_view(member)
+    row = replace(stored, reading=match.reading)
+    if not member.contact_email and signer.name and member.contact_name == signer.name:
+        row = replace(row, contact_email=signer.email)
+    if row != stored and not get_member_row_errors(row, require_reading=False):
+        members.edit_member(
+            session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
+        )
 
 
 def _bind_issuers(

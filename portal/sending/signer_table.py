@@ -105,7 +105,7 @@ class SignerTable:
             if is_successor:
                 row.edits |= {key: "" for key in SIGNER_DETAILS if getattr(row.signer, key) == old[key]}
             if row.signer.company != old["company"]:
-                row.edits |= _to_answer("")
+                row.edits |= _to_answer("") | {"company_reading": ""}
             if match_index == str(index):  # The answer is about this name, whichever column is read later.
                 row.edits |= _to_answer(member_id) | {"company": row.signer.company}
             if row.signer.language not in {"", *LANGUAGES}:

@@ -28,15 +28,31 @@ from portal.lib.spreadsheets.table import ReadError, TooManyRowsError
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.schema import TableField, TableSchema
+from portal.members.registry.columns import READING_HEADINGS
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS
 
 MAX_SIGNERS: Final = 2_000
 TOO_MANY_SIGNERS: Final = msg("A letter can have up to %(most)s signers.", most=MAX_SIGNERS)
 
+_READING_FIELD: Final = TableField(
+    "company_reading",
+    msg("Phonetic company name"),
+    (
+        "phonetic company name",
+        *(
+            heading
+            for name in ("会社名", "会社", "社名", "企業名", "団体名", "法人名", "組織名", "商号", "貴社名")
+            for reading in READING_HEADINGS
+            for heading in (f"{name}{reading}", f"{name}({reading})", f"{reading}({name})")
+        ),
+    ),
+    (*READING_HEADINGS, "reading", "kana", "furigana"),
+)
 SIGNERS_SCHEMA: Final = TableSchema(
     "signers",
     (
         TableField("company", msg("Company"), COMPANY_HEADINGS, WEAK_COMPANY_HEADINGS),
+        _READING_FIELD,
         *NAME_FIELDS,
         EMAIL_FIELD,
         *(detail.column for detail in SIGNER_DETAILS.values()),
@@ -57,6 +73,7 @@ class Signer:
     ``member_id`` is set if the company was picked from the registry. ``place`` locates the entry in errors.
     ``language`` is a language code, or empty to guess it. ``is_new`` means that staff answered that the
     company is not the member with a similar name. ``title`` is a job title for the signer to confirm.
+    ``company_reading`` is the phonetic name for a company that has none in the registry.
     """
 
     company: str
@@ -67,6 +84,7 @@ class Signer:
     language: str = ""
     is_new: bool = False
     title: str = field(default="", compare=False)
+    company_reading: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True)
@@ -143,6 +161,7 @@ def _iter_signers(rows: Iterable[ContactRow]) -> Iterator[Signer]:
                 if number > 1
                 else msg("Line %(line)s", line=line),
                 language=find_language(row.values.get("language", "")) or "",
+                company_reading=row.values.get("company_reading", ""),
                 **_read_details(row),
             )
 

@@ -66,6 +66,7 @@ class ContactMatcher(HeadingMatcher):
         """Match the best address and its owner's name, and rank other plausible columns below them."""
         matches = super().match_columns(headings, above, samples)
         company = self.schema.default_order[0]
+        self._match_company_reading(matches, headings, above)
         has_company = any(match.key == company for column in matches for match in column)
         names, emails = [], []
         for position, values in enumerate(samples):
@@ -96,6 +97,25 @@ class ContactMatcher(HeadingMatcher):
             for column in (*names, *emails):
                 matches[column.position] = selected.get(column, [])
         return matches
+
+    def _match_company_reading(
+        self, matches: list[list[HeadingMatch]], headings: Sequence[str], above: Sequence[str]
+    ) -> None:
+        """Accept a plain heading such as フリガナ only directly after the company's column."""
+        key, company = "company_reading", self.schema.default_order[0]
+        companies = [
+            (match, index) for index, column in enumerate(matches) for match in column if match.key == company
+        ]
+        for position, column in enumerate(matches):
+            if any(match.key == key and match.exactness >= Exactness.weak for match in column):
+                is_company = (
+                    bool(companies)
+                    and position == min(companies)[1] + 1
+                    and normalize_header(headings[position])
+                    in map(normalize_header, self.fields[key].weak_synonyms)
+                    and not names_person(above[position])
+                )
+                matches[position] = [HeadingMatch(Exactness.annotated, 0, key)] if is_company else []
 
 
 def _holds_flags(key: str, company: str, values: Sequence[str]) -> bool:

@@ -106,3 +106,10 @@ def test_lookups_of_unknown_references_are_rate_limited(
     assert statuses[:2] == [404, 404]
     assert 429 in statuses
     assert client.get(f"/verify/{REFERENCE}").status_code == 200
+
+
+def test_unknown_number_is_not_found_and_points_to_the_end_of_the_letter(app: Flask) -> None:
+    """A finished PDF may have the association's own number at the top."""
+    page = app.test_client().get("/verify", query_string={"reference": "全漬協発第12号"}).text
+    assert "was not found. Check the verification line at the end of the letter." in page
+    assert "Printed in the verification line at the end of the letter" in page

@@ -241,7 +241,7 @@ def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
     }
     assert all("were lost" in page for page in pages.values())
     assert installation.log_key.vkey in pages["/log"]
-    assert "No letter was issued" not in pages["/verify/FCA-2026-0009"]
+    assert "reference number was not found" not in pages["/verify/FCA-2026-0009"]
     (gap,) = client.get(BASE_URL + "/api/v1/log/checkpoint").json["gaps"]
     assert gap["former"][0]["vkeys"] == [installation.log_key.vkey]
     entry = json.loads(client.get(f"{BASE_URL}/log/entry/{gap['position']}").data)
