@@ -150,6 +150,7 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
     staff.clicks("Add signers")
     staff.clicks("Continue")
     staff.sees("No minimum applies")
+    staff.enters_password()  # A member with only a shared mailbox is invited to create an account.
     staff.clicks("Send for signature")
     vote, joiners = staff.page.url, [coalition.signatory(act) for act in coalition.late]
     for joiner in joiners:
@@ -246,7 +247,8 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
 
     response = anonymous.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
     kit = zipfile.ZipFile(io.BytesIO(response.body()))
-    assert [kit.read(pdf.name) == pdf.read_bytes() for pdf in (first_pdf, second_pdf)] == [True, True]
+    assert kit.read(f"{first}.public.pdf") == first_pdf.read_bytes()
+    assert kit.read(f"{second}.public.pdf") == second_pdf.read_bytes()
     records = [json.loads(kit.read(f"{item}.record.public.json")) for item in (first, second)]
     named = [item["names"]["en"] for record in records for item in record["signatories"]["named"]]
     named.remove(withdrawn)
