@@ -145,9 +145,9 @@ class _Filling:
                 return [value]
             return options[:1] if control.type == "radio" and not control.default else None
         if control.name == "decision" and (decisions := self._list_decisions_of_button()):
-            if control.default[0] not in decisions:
-                return [self.random.choice(decisions)]
-            options = decisions
+            options = [decision for decision in decisions if decision in options]  # A supporter has fewer.
+            if control.default[0] not in options:
+                return [self.random.choice(options)]
         if control.name == "roles":
             return ["officer"]
         if _NEVER_CHANGED.search(control.name) or not options:
