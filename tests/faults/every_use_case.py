@@ -79,6 +79,8 @@ def _scan_runs(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterato
     def resolve(target: Any) -> list[str]:
         if isinstance(target, ast.IfExp):
             return resolve(target.body) + resolve(target.orelse)
+        if isinstance(target, ast.Call) and ast.unparse(target.func) == "partial":
+            return resolve(target.args[0])
         if isinstance(target, ast.Lambda):
             return [f"{prefix}<lambda>"]
         if isinstance(target, ast.AST):
