@@ -8,9 +8,14 @@ CAUSES = {
         "and rendered. About an eighth of the time goes to the letters' undelivered emails and unread notices."
     ),
     Goal.catalogue: (
-        "The schedule now prints each work's URL, so the letter has two thirds more pages to draw, verify and "
-        "email. A rehearsal also reviews the letter for passages that the officer would be asked about."
+        "The profile is flat. Importing the code takes a fifth of the main process's time, and the "
+        "subprocesses that migrate the database and verify the editions are no faster than before."
     ),
+    **dict.fromkeys(
+        (Goal.status, Goal.large_status),
+        "The HTML is now indented, and each unanswered row links to Record answer.",
+    ),
+    Goal.signoff: "It runs six more SQL statements, of 184. The goal is within the range of the runs.",
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
         "writing the file each take between a quarter and two fifths. zlib and HarfBuzz's subsetter "
