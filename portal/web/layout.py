@@ -75,7 +75,10 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
         "notifications.", "api.", "settings.", "status.",
         "drafting.clause", "drafting.decide_clause", "drafting.edit_clause", "drafting.new_clause",
     )),
-    ("members.index", ("members.", "desk.merge", "desk.erase")),
+    ("members.index", (
+        "members.", "desk.merge", "desk.erase",
+        "desk.add_person", "desk.correct_person", "desk.remove_person", "desk.choose_signer",
+    )),
     ("desk.home", (
         "campaigns.", "drafting.", "works.", "evidence.", "correspondence.", "signoffs.", "sending.",
         "letters.", "desk.status", "desk.figures", "desk.campaign",

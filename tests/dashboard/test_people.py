@@ -11,6 +11,7 @@ from portal.api.v1 import members as api
 from portal.core.errors import Forbidden, ValidationError
 from portal.core.permissions import Role
 from portal.dashboard.people.listing import list_people
+from portal.identity.people.service import choose_language
 from portal.members import member_merge
 from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
@@ -233,3 +234,19 @@ def test_removal_names_the_other_companies_of_the_address(app, vote):
         make_kana_contact(vote, member)
     page = edit(app, vote, "remove", EMAIL, successor="nobody").text
     assert f"{EMAIL} is also listed for {change(vote, members.get_member, 1).names['en']}" in page
+
+
+def open_page(app, scenario, page):
+    path = f"/members/{scenario.member_ids[0]}/people/{page}?person={entries(scenario)[EMAIL].id}"
+    return lxml.html.fromstring(client_for(app, scenario.staff.person_id).get(path).text)
+
+
+def test_people_pages_belong_to_the_members_tab(app, draft):
+    make_kana_contact(draft)
+    for page in "new", "correct", "remove", "signer":
+        assert open_page(app, draft, page).xpath("//nav//a[@aria-current]/@href") == ["/members"], page
+
+
+def test_removal_offers_no_successor_in_japanese(app, vote, kana):
+    db.run(choose_language, vote.staff, language="ja")
+    assert "後任なし" in open_page(app, vote, "remove").text_content()

@@ -135,7 +135,11 @@ def remove_person(member_id: str) -> ResponseReturnValue:
     people = db.read(list_people, current_actor(), member_id=member_id)
     entry = _find_entry(member_id, people)
     form, others = _PersonForm().bind_to(entry.id), _get_others(people, entry)
-    form.successor.choices = [*_list_choices(others), (_TYPED, _l("Someone else")), (_NOBODY, _l("Nobody"))]
+    form.successor.choices = [
+        *_list_choices(others),
+        (_TYPED, _l("Someone else")),
+        (_NOBODY, _l("No successor")),
+    ]
     if not form.successor.raw_data:
         default = next((other.id for other in people if other.is_signer and other.id in others), _NOBODY)
         form.successor.data = None if entry.is_signer else default
