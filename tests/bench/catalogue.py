@@ -21,7 +21,7 @@ def rows(folder: Path, *, trial: bool, catalogue: Path | None = None) -> Iterato
         return
     compile_sources(ROOT)
     pairs = [
-        (run_rehearsal(catalogue)[0], run_rehearsal(catalogue, released)[0]) for _ in range(1 if trial else 3)
+        (run_rehearsal(catalogue)[0], run_rehearsal(catalogue, released)[0]) for _ in range(1 if trial else 9)
     ]
     ours, theirs = map(Attempts, zip(*pairs, strict=True))
     yield Row(Goal.catalogue, ours, 0.9, RELEASE, theirs)
