@@ -15,7 +15,11 @@ CAUSES = {
         (Goal.status, Goal.large_status),
         "The HTML is now indented, and each unanswered row links to Record answer.",
     ),
-    Goal.signoff: "It runs six more SQL statements, of 184. The goal is within the range of the runs.",
+    Goal.signoff: (
+        "It runs six more SQL statements, of 184, to check that the company is still a member and to count "
+        "the code as joining. The goal is within the range of the runs."
+    ),
+    Goal.sending: "The work is nearly all per company, so ten times is expected, and runs vary by a tenth.",
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
         "writing the file each take between a quarter and two fifths. zlib and HarfBuzz's subsetter "
@@ -25,10 +29,7 @@ CAUSES = {
         "Drawing takes half of the time and measuring the rows a third. Faster compression would make the "
         "file 9 % larger, and it must fit in an email."
     ),
-    Goal.published_list: (
-        "Each row needs more work: control characters are removed, and titles are also read without a year. "
-        "Each version runs only once, so part of the difference may be noise."
-    ),
+    Goal.published_list: "Each version runs only once, so a small difference may be noise.",
     Goal.votes: "The goal is within the range of the runs, in which the clients and servers share two cores.",
     Goal.video_list: (
         "More than half of the time is work that the join does not do: starting the application, loading and "
