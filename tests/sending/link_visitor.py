@@ -77,7 +77,9 @@ class Visitor:
 
     def upload(self):
         file = io.BytesIO(b"Title\nCloud Station\nPaper Moon"), "works.csv"
-        return self.press("Upload", file=file).press("Submit this list")
+        self.press("Upload", file=file)
+        assert len(self.page.xpath("//form[@id='import']//input[@name='csrf_token']")) == 1
+        return self.press("Submit this list")
 
 
 @pytest.fixture
