@@ -1,11 +1,11 @@
-"""Find members by the email address of their contact or a colleague. The caller checks access."""
+"""Find members by the email address of one of their people. The caller checks access."""
 
 from __future__ import annotations
 
 import sqlalchemy as sa
 
 from portal import db
-from portal.members.models import Colleague, Member
+from portal.members.models import Appointee, Colleague, Member
 
 
 @db.prepared_query
@@ -13,7 +13,9 @@ def query_contacts(email: str) -> sa.Executable:
     """Select the member id, address and name of current members' people with this lower-case address."""
     contacts = sa.select(Member.id, Member.contact_email, Member.contact_name)
     colleagues = sa.select(Member.id, Colleague.email, Colleague.name).join(Colleague)
-    return sa.union_all(
+    appointees = sa.select(Member.id, Appointee.email, Appointee.name).join(Appointee)
+    return sa.union(
+        appointees.where(sa.func.lower(Appointee.email) == email, Member.left_at.is_(None)),
         contacts.where(sa.func.lower(Member.contact_email) == email, Member.left_at.is_(None)),
         colleagues.where(sa.func.lower(Colleague.email) == email, Member.left_at.is_(None)),
     )

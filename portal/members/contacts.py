@@ -12,6 +12,7 @@ from portal.identity import service as identity
 from portal.members.models import (
     INVITATION_MESSAGE_KEY,
     OFFERS_SEAT,
+    Appointee,
     Colleague,
     Invitation,
     InvitationState,
@@ -44,10 +45,11 @@ def query_invitees(member_ids: tuple[str, ...]) -> sa.Executable:
 
 
 def list_contact_people(session: Session) -> list[tuple[str, str, str]]:
-    """Return the member id, name and address of each contact and colleague, even of merged entries."""
+    """Return the member id, name and address of each contact, appointee and colleague, even if merged."""
     query = sa.select(Member.id, Member.contact_name, Member.contact_email).where(Member.contact_email != "")
     colleagues = sa.select(Colleague.member_id, Colleague.name, Colleague.email)
-    rows = session.execute(sa.union_all(query, colleagues))
+    appointees = sa.select(Appointee.member_id, Appointee.name, Appointee.email)
+    rows = session.execute(sa.union_all(query, appointees, colleagues))
     return [(member_id, name, email) for member_id, name, email in rows]
 
 

@@ -125,6 +125,11 @@ class Member(Base):
     contact_language: Mapped[str] = mapped_column(
         sa.Text, server_default=sa.text("''"), comment="the contact's language; empty if unknown"
     )
+    blanked_email: Mapped[str] = mapped_column(
+        sa.Text,
+        server_default=sa.text("''"),
+        comment="the last contact's address, while contact_email is blank",
+    )
     contact_changed_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="when staff last changed the contact's name or address"
     )
@@ -152,8 +157,31 @@ class Member(Base):
     __table_args__ = (sa.CheckConstraint("weight >= 1", name="weight"),)
 
 
+class Appointee(Base):
+    """The person who was chosen to sign a company's letters instead of its contact. See `people.signers`."""
+
+    __tablename__ = "member_appointee"
+
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
+    name: Mapped[str] = mapped_column(sa.Text, comment="may be empty")
+    email: Mapped[str] = mapped_column(sa.String(320), comment="as typed")
+    email_key: Mapped[str] = mapped_column(sa.String(320), comment="NFKC, casefolded")
+    title: Mapped[str] = mapped_column(sa.Text, comment="job title; may be empty")
+    language: Mapped[str] = mapped_column(sa.String(35), comment="empty if unknown")
+
+
+class FormerSigner(Base):
+    """An address that staff replaced, removed or voided. It signs again only if someone chooses it."""
+
+    __tablename__ = "former_signer"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), index=True)
+    email_key: Mapped[str] = mapped_column(sa.String(320), comment="NFKC, casefolded")
+
+
 class Colleague(Base):
-    """Someone who is copied on a company's letters. Its signer is the member's contact."""
+    """Someone who is copied on a company's letters, except those that they sign."""
 
     __tablename__ = "member_colleague"
 

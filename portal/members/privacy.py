@@ -9,7 +9,16 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.identity.people.email_addresses import address_key
-from portal.members.models import Authority, Colleague, EndedAccess, Invitation, Member, Seat
+from portal.members.models import (
+    Appointee,
+    Authority,
+    Colleague,
+    EndedAccess,
+    FormerSigner,
+    Invitation,
+    Member,
+    Seat,
+)
 
 
 def _build_closed_filter(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
@@ -64,8 +73,10 @@ def erase_person(
             row.email, row.email_key, row.name, row.title = instead, instead, name, {}
         if (row.named_email or "").lower() in lowered:
             row.named_email, row.named_name = instead, name
-    for table in (Colleague, EndedAccess):
+    for table in (Appointee, Colleague, EndedAccess, FormerSigner):
         session.execute(sa.delete(table).where(table.email_key.in_(keys)))
+    was_contact = sa.func.lower(Member.blanked_email).in_(lowered)
+    session.execute(sa.update(Member).where(was_contact).values(blanked_email=""))
     if not signed:
         _anonymize_seats(session, person_id, name)
     session.execute(

@@ -37,6 +37,9 @@ _SECTIONS_BY_ADDRESS: Final = {
         ("names", "contact_name", "contact_title", "contact_email", "contact_language"),
     ),
     "member_colleagues": ("member_colleague", "email", ("member_id", "name", "title", "email", "language")),
+    "member_signers": ("member_appointee", "email", ("member_id", "name", "title", "email", "language")),
+    "former_signers": ("former_signer", "email_key", ("member_id",)),
+    "former_contacts": ("member", "blanked_email", ("names", "blanked_email")),
     "ended_access": ("ended_access", "email_key", ("member_id", "at")),
     "planned_signatures": ("planned_signer", "email", ("company", *SIGNER_FIELDS)),
     "signature_requests": (

@@ -12,7 +12,10 @@ from portal.db import Base, Id, Instant, Json
 
 
 class PlannedSigner(Base):
-    """A person who will be asked to sign. The rows are deleted when the letter is sent."""
+    """A company that will be asked to sign. The rows are deleted when the letter is sent.
+
+    A reference names a person only to say whose language or job title staff entered.
+    """
 
     __tablename__ = "planned_signer"
 
@@ -32,6 +35,10 @@ class PlannedSigner(Base):
     )
     title: Mapped[str] = mapped_column(sa.Text, server_default=sa.text("''"), comment="job title, if entered")
     company_reading: Mapped[str] = mapped_column(sa.Text, server_default=sa.text("''"))
+    is_reference: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="stands for whoever signs for picked_id"
+    )
+    saved_id: Mapped[str | None] = mapped_column(Id, comment="UUIDv7 of the time it was saved")
 
 
 class LetterTerms(Base):

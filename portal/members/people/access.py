@@ -21,6 +21,7 @@ from portal.jobs import queue
 from portal.members.invitations.revocation import revoke_locked_invitation
 from portal.members.merged_entries import list_with_merged
 from portal.members.models import EndedAccess, Invitation, InvitationState, Member, Seat
+from portal.members.people.appointments import dismiss_signer
 from portal.members.seats.ending import end_locked_seat
 
 ACCESS_ENDED_JOB: Final = "signoffs.settle_ended_access"
@@ -50,7 +51,7 @@ def end_access(
     key, member_ids = address_key(email), list_with_merged(session, member_id)
     endings = [EndedAccess(id=new_id(), member_id=entry, email_key=key, at=act.at) for entry in member_ids]
     session.add_all(endings)
-    session.flush()
+    dismiss_signer(session, member_id, email)
     invitations = sa.select(Invitation).filter_by(
         member_id=member_id, email_key=key, state=InvitationState.pending
     )

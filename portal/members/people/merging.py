@@ -1,4 +1,4 @@
-"""Move a duplicate entry's colleagues in a merge. The caller checks permissions and locks both entries."""
+"""Move a duplicate entry's people in a merge. The caller checks permissions and locks both entries."""
 
 from __future__ import annotations
 
@@ -9,15 +9,18 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
 from portal.identity.people.email_addresses import address_key
 from portal.members.merge_plan import MergePlan
-from portal.members.models import Colleague, EndedAccess, Member, Seat
+from portal.members.models import Appointee, Colleague, EndedAccess, Member, Seat
+from portal.members.people import appointments
 from portal.members.people.access import end_access, find_seat
-from portal.members.people.colleagues import MAX_COLLEAGUES
+from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson
+from portal.members.people.signers import is_company_signer
 from portal.members.seats.ending import end_locked_seat
 
 
 def find_removed_addresses(session: Session, survivor: Member) -> set[str]:
     """Return the keys of the addresses that were removed from the member, and not listed again."""
     ended = set(session.scalars(sa.select(EndedAccess.email_key).filter_by(member_id=survivor.id)))
+    ended -= set(session.scalars(sa.select(Appointee.email_key).filter_by(member_id=survivor.id)))
     return ended - {address_key(survivor.contact_email), *_load_colleagues(session, survivor)}
 
 
@@ -33,9 +36,12 @@ def plan_colleague_merge(session: Session, duplicate: Member, survivor: Member) 
     emails = [duplicate.contact_email, *(row.email for row in _load_colleagues(session, duplicate).values())]
     emails += sorted(find_removed_users(session, duplicate, removed).keys() - map(address_key, emails))
     too_many = msg("A company can have up to %(n)s colleagues. Remove one first.", n=MAX_COLLEAGUES)
+    moves = [msg("Copied colleague: %(email)s", email=row.email) for row in moving]
+    if signer := _find_moving_appointee(session, duplicate, survivor):
+        moves.append(msg("Signer: %(email)s", email=signer.email))
     return MergePlan(
         (too_many,) if len(moving) + len(_load_colleagues(session, survivor)) > MAX_COLLEAGUES else (),
-        tuple(msg("Copied colleague: %(email)s", email=row.email) for row in moving),
+        tuple(moves),
         tuple(
             msg("%(email)s was removed from the member that you are keeping, and loses access.", email=email)
             for email in emails
@@ -54,12 +60,31 @@ def move_colleagues(
             row.member_id = survivor.id
         else:
             session.delete(row)
-    if promoted := _load_colleagues(session, survivor).get(address_key(survivor.contact_email)):
+    is_same_contact = address_key(survivor.contact_email) == address_key(duplicate.contact_email)
+    if is_same_contact and appointments.is_former_signer(session, duplicate.id, duplicate.contact_email):
+        appointments.dismiss_signer(session, survivor.id, survivor.contact_email)
+    if signer := _find_moving_appointee(session, duplicate, survivor):
+        appointments.store_signer(session, survivor, signer)
+    promoted = _load_colleagues(session, survivor).get(address_key(survivor.contact_email))
+    if promoted and is_company_signer(session, survivor.id, promoted.email):
         session.delete(promoted)
     for key in sorted(removed):
         end_access(session, act, duplicate.id, key)
     for seat in find_removed_users(session, duplicate, removed).values():  # The merge has its own step-up.
         end_locked_seat(session, act, seat)
+
+
+def _find_moving_appointee(session: Session, duplicate: Member, survivor: Member) -> CompanyPerson | None:
+    """Return the duplicate's appointee, unless the survivor has its own appointee or contact."""
+    row = session.get(Appointee, duplicate.id)
+    if (
+        row is None
+        or session.get(Appointee, survivor.id)
+        or address_key(survivor.contact_email) not in {"", address_key(duplicate.contact_email)}
+        or appointments.is_former_signer(session, survivor.id, row.email)
+    ):
+        return None
+    return CompanyPerson(row.email, row.name, row.title, row.language)
 
 
 def _list_moving(session: Session, duplicate: Member, survivor: Member, removed: set[str]) -> list[Colleague]:

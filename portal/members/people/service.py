@@ -1,4 +1,4 @@
-"""Add, correct and remove a company's people, and choose its signer. The signer is the member's contact.
+"""Add, correct and remove a company's people, and choose its signer.
 
 Each function requires the permission to edit members, and locks the member. Errors name the fields of
 `CompanyPerson`. The log records no names or addresses. *about* is passed to `end_access`.
@@ -6,7 +6,7 @@ Each function requires the permission to edit members, and locks the member. Err
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 import sqlalchemy as sa
@@ -22,6 +22,7 @@ from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members.dto import MemberView
 from portal.members.models import Colleague, Member
+from portal.members.people import appointments, signers
 from portal.members.people.access import end_access
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson
 from portal.members.registry.service import edit_member, member_view
@@ -53,10 +54,10 @@ def clean_person(person: CompanyPerson) -> CompanyPerson:
 
 
 def add_colleague(session: Session, act: Actor, *, member_id: str, person: CompanyPerson) -> None:
-    """Copy a person on the company's future letters. Raises `ValidationError` if they are already listed."""
+    """Copy a person on future letters. Raises `ValidationError` if they already sign or are copied."""
     member, colleagues = _lock_people(session, act, member_id)
     person = clean_person(person)
-    _require_unlisted(member, colleagues, person)
+    _require_unlisted(session, member.id, colleagues, person)
     _require_room(len(colleagues) + 1)
     _store_colleague(session, act, member_id, person)
 
@@ -73,21 +74,23 @@ def correct_person(
     """Replace the details of whoever has the address *email*. Only a new address ends the old one's access.
 
     The worker passes a contact's letters to the new address, unless the caller settles the ending first.
-    Someone who only holds requests is not added to the list.
+    Everyone keeps their role, so someone who only holds requests is not added to the list.
     """
     member, colleagues = _lock_people(session, act, member_id)
     person, key = clean_person(person), address_key(email)
     is_new_address = address_key(person.email) != key
     is_contact = bool(key) and key == address_key(member.contact_email)
-    if is_new_address and (is_contact or key in colleagues):
-        _require_unlisted(member, colleagues, person)
+    is_signer = signers.is_company_signer(session, member_id, email)
+    if is_new_address and (is_contact or is_signer or key in colleagues):
+        _require_unlisted(session, member_id, {address_key(member.contact_email), *colleagues}, person)
     if is_contact:
-        _store_contact(session, act, member, person, about)
-        return
+        _store_contact(session, act, member, person, about, is_correction=True)
+    elif is_new_address:
+        end_access(session, act, member_id, email, about=about)
     if key in colleagues:
         _store_colleague(session, act, member_id, person, colleagues[key])
-    if is_new_address:
-        end_access(session, act, member_id, email, about=about)
+    if is_signer:
+        appointments.store_signer(session, member, person)
 
 
 def remove_person(
@@ -98,24 +101,44 @@ def remove_person(
     key = address_key(email)
     if key == address_key(member.contact_email):
         _store_contact(session, act, member, CompanyPerson(""))
+    if key == address_key(member.blanked_email):
+        member.blanked_email = ""
     if key in colleagues:
         session.delete(colleagues[key])
     end_access(session, act, member_id, email, about=about)
 
 
-def choose_signer(session: Session, act: Actor, *, member_id: str, person: CompanyPerson) -> None:
-    """Make a colleague or a new person the signer of future letters. The former one becomes a colleague.
+def choose_signer(
+    session: Session, act: Actor, *, member_id: str, person: CompanyPerson, keep_copied: bool | None = None
+) -> None:
+    """Make a person the signer of future letters, and also the contact if the company has none.
 
-    No access ends, and letters that have been sent keep their signers.
+    *keep_copied* says whether the former signer is a colleague afterwards. If it is None, the person replaces
+    the contact, who becomes a colleague unless staff had already replaced them.
+    Letters that have been sent keep their signers.
     """
     member, colleagues = _lock_people(session, act, member_id)
-    person, former = clean_person(person), get_contact(member_view(member))
-    key = address_key(person.email)
-    if former and address_key(former.email) not in {key, *colleagues}:
-        _require_room(len(colleagues.keys() - {key}) + 1)
-        _store_colleague(session, act, member_id, former)
-    _store_contact(session, act, member, person)
-    member.contact_changed_at = act.at  # The choice outranks an earlier hand-over, even by the same contact.
+    person, contact = clean_person(person), get_contact(member_view(member))
+    key, former = address_key(person.email), signers.find_company_signer(session, member_id)
+    becomes_contact = address_key(member.contact_email or member.blanked_email) in {"", key}
+    if (
+        keep_copied is None
+        and contact
+        and not appointments.is_former_signer(session, member_id, contact.email)
+    ):
+        former, keep_copied, becomes_contact = contact, True, True
+    if former and (former_key := address_key(former.email)) != key:
+        if keep_copied and former_key not in colleagues:
+            _require_room(len(colleagues.keys() - {key}) + 1)
+            _store_colleague(session, act, member_id, former)
+        elif keep_copied is False and former_key in colleagues:
+            session.delete(colleagues[former_key])
+    if key in colleagues:
+        session.delete(colleagues[key])
+        session.flush()
+    signers.appoint_signer(session, act, member_id, person)
+    if becomes_contact:
+        _store_contact(session, act, member, person)
 
 
 def replace_colleagues(
@@ -153,8 +176,8 @@ def _lock_people(session: Session, act: Actor, member_id: str) -> tuple[Member, 
     return member, {row.email_key: row for row in rows}
 
 
-def _require_unlisted(member: Member, colleagues: dict[str, Colleague], person: CompanyPerson) -> None:
-    if address_key(person.email) in {address_key(member.contact_email), *colleagues}:
+def _require_unlisted(session: Session, member_id: str, keys: Collection[str], person: CompanyPerson) -> None:
+    if address_key(person.email) in keys or signers.is_company_signer(session, member_id, person.email):
         message = msg("%(email)s is already one of this company’s people.", email=person.email)
         raise ValidationError([FieldError("email", message)])
 
@@ -177,12 +200,25 @@ def with_contact(row: MemberRow, person: CompanyPerson) -> MemberRow:
 
 
 def _store_contact(
-    session: Session, act: Actor, member: Member, person: CompanyPerson, about: str | None = None
+    session: Session,
+    act: Actor,
+    member: Member,
+    person: CompanyPerson,
+    about: str | None = None,
+    *,
+    is_correction: bool = False,
 ) -> None:
     view = member_view(member)
     row = with_contact(MemberRow.from_view(view), person)
     edit_member(
-        session, act, member_id=member.id, row=row, shown=view.digest, require_reading=False, about=about
+        session,
+        act,
+        member_id=member.id,
+        row=row,
+        shown=view.digest,
+        require_reading=False,
+        about=about,
+        is_correction=is_correction,
     )
 
 

@@ -22,7 +22,9 @@ from portal.members.dto import AssociationView, MemberView, RollMember, original
 from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.models import Association, Colleague, Member, MemberKind, Merged
 from portal.members.names import OrderRule, sort_members
+from portal.members.people import appointments
 from portal.members.people.access import end_access
+from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry import validation
 from portal.members.registry.cells import find_member_country
 from portal.members.registry.name_index import NameIndex
@@ -232,11 +234,13 @@ def edit_member(
     shown: str,
     require_reading: bool = True,
     about: str | None = None,
+    is_correction: bool | None = None,
 ) -> MemberView:
     """Update a member. *shown* is the digest that the form displayed.
 
-    A new contact address ends the former one's access, and receives its letters. See `create_member` for
-    *require_reading*, and `end_access` for *about*.
+    A new contact address ends the former one's access, and receives its letters. The new contact also becomes
+    the signer, unless *is_correction*, which by default means that the name is the same. See
+    `create_member` for *require_reading*, and `end_access` for *about*.
     """
     require_permission(act, Permission.member_edit)
     _validate_row(row, require_reading=require_reading)
@@ -255,30 +259,44 @@ def edit_member(
         member.proposed_names = {
             field: name for field, name in (member.proposed_names or {}).items() if name not in after
         }
-    former_email = member.contact_email
-    is_new_address = address_key(row.contact_email) != address_key(former_email)
+    former_email = member.contact_email or member.blanked_email
+    is_new_address = address_key(row.contact_email) != address_key(member.contact_email)
+    if is_correction is None:
+        is_correction = bool(former_email and row.contact_name) and row.contact_name == member.contact_name
     if is_new_address or row.contact_name not in {None, member.contact_name}:
         member.contact_changed_at = act.at
+    if row.contact_name not in {None, "", member.contact_name}:  # It replaces another name at that mailbox.
+        appointments.clear_appointee(session, member_id, row.contact_email)
     for name, value in _to_column_values(row).items():
         setattr(member, name, value)
     if is_new_address:
         member.joined_at = None
         revoke_outdated_invitations(session, act, member_id)
-        _replace_contact(session, act, member, former_email, about)
+        member.blanked_email = "" if member.contact_email else former_email
+    if address_key(member.contact_email) not in {"", address_key(former_email)}:
+        _replace_contact(session, act, member, former_email, about, is_correction=is_correction)
     session.flush()
     log.append(session, act, "members:member:edited", member.id, {"names": dict(member.names)})
     return member_view(member)
 
 
 def _replace_contact(
-    session: Session, act: Actor, member: Member, former_email: str, about: str | None
+    session: Session, act: Actor, member: Member, former_email: str, about: str | None, *, is_correction: bool
 ) -> None:
-    """End the former contact's access, unless they are now a colleague or the contact was only left blank."""
+    """Settle who signs, and end the former contact's access unless they stay as a colleague."""
     query = sa.select(Colleague).where(Colleague.member_id == member.id)
     colleagues = {row.email_key: row for row in session.scalars(query)}
-    if promoted := colleagues.get(address_key(member.contact_email)):
+    key, former_key = address_key(member.contact_email), address_key(former_email)
+    if promoted := colleagues.get(key):
         session.delete(promoted)
-    if former_email and member.contact_email and address_key(former_email) not in colleagues:
+        session.flush()
+    if is_correction:
+        appointments.move_signer_status(session, member, former_email)
+        if not promoted and (copied := colleagues.pop(former_key, None)):
+            copied.email, copied.email_key = member.contact_email, key
+    else:
+        appointments.store_signer(session, member, CompanyPerson(member.contact_email))
+    if former_key and former_key not in colleagues:
         end_access(session, act, member.id, former_email, pass_to_contact=True, about=about)
 
 

@@ -1,0 +1,56 @@
+"""Store who was appointed to sign for a company, and who must not become its signer by default.
+
+The registry calls this module, which therefore imports only models. The caller checks permissions.
+"""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.ids import new_id
+from portal.identity.people.email_addresses import address_key
+from portal.members.models import Appointee, FormerSigner, Member
+from portal.members.people.colleagues import CompanyPerson
+
+
+def store_signer(session: Session, member: Member, person: CompanyPerson) -> None:
+    """Make *person* the locked member's signer. Its contact needs no appointment."""
+    key = address_key(person.email)
+    session.execute(sa.delete(FormerSigner).filter_by(member_id=member.id, email_key=key))
+    session.execute(sa.delete(Appointee).filter_by(member_id=member.id))
+    if key != address_key(member.contact_email) or person.name not in {"", member.contact_name}:
+        session.execute(sa.insert(Appointee).values(member_id=member.id, email_key=key, **vars(person)))
+
+
+def clear_appointee(session: Session, member_id: str, email: str) -> None:
+    """Clear the member's appointee if they have this address."""
+    session.execute(sa.delete(Appointee).filter_by(member_id=member_id, email_key=address_key(email)))
+
+
+def dismiss_signer(session: Session, member_id: str, email: str) -> None:
+    """Stop the address from being the member's signer until someone chooses it again. No access ends."""
+    clear_appointee(session, member_id, email)
+    session.add(FormerSigner(id=new_id(), member_id=member_id, email_key=address_key(email)))
+    session.flush()
+
+
+def is_former_signer(session: Session, member_id: str, email: str) -> bool:
+    """Return True if the address was dismissed, and has not been chosen again."""
+    query = sa.select(FormerSigner.id).filter_by(member_id=member_id, email_key=address_key(email))
+    return session.scalar(query.limit(1)) is not None
+
+
+def move_signer_status(session: Session, member: Member, former_email: str) -> None:
+    """Let the contact's corrected address sign by default exactly if *former_email* did."""
+    if is_former_signer(session, member.id, former_email):
+        dismiss_signer(session, member.id, member.contact_email)
+    else:
+        key = address_key(member.contact_email)
+        session.execute(sa.delete(FormerSigner).filter_by(member_id=member.id, email_key=key))
+
+
+def map_former_signers(session: Session) -> dict[tuple[str, str], str]:
+    """Return the time-ordered id of each address's last dismissal, by member id and `address_key`."""
+    rows = session.scalars(sa.select(FormerSigner).order_by(FormerSigner.id))
+    return {(row.member_id, row.email_key): row.id for row in rows}
