@@ -31,7 +31,6 @@ from portal.correspondence import letter_email
 from portal.correspondence.escalation.mandates import list_mandating_members
 from portal.correspondence.visibility import is_delivered
 from portal.dashboard import visibility
-from portal.dashboard.people.listing import get_appointed_signers
 from portal.drafting.readiness.context import CheckResult
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.identity import service as identity
@@ -43,6 +42,7 @@ from portal.letters.register.readers import configure_delivery_check
 from portal.members import service as members
 from portal.members.invitations.answers import SsoRegistryAdapter
 from portal.members.invitations.reminders import reissue_invitation_email
+from portal.members.people.signers import get_company_signers
 from portal.members.registry.branding import load_branding
 from portal.members.seats.service import configure_request_revocation
 from portal.notifications import delivery, mailer, outbox
@@ -86,7 +86,7 @@ def create_hooks(installation: Installation) -> Hooks:
         describe_seal=partial(describe_seal, installation),
         check_draft=partial(check_draft, installation),
         has_stored_mail_server=stored_settings.has_stored_mail_server,
-        get_current_signers=get_appointed_signers,
+        get_current_signers=get_company_signers,
     )
 
 

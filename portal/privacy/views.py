@@ -23,7 +23,9 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.dashboard.views.base import bp
 from portal.members import service as members
+from portal.members.people.signers import find_company_signer, is_company_signer
 from portal.privacy import data_export, erasure, retention
+from portal.signoffs.requests.holders import list_companies_of
 from portal.web.access import public, route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form, StepUpForm
@@ -142,6 +144,11 @@ def erase(person_id: str) -> ResponseReturnValue:
     page = render_template(
         "desk/erase.html",
         plan=preview,
+        successors=[
+            (member, db.fetch(find_company_signer, member.id, preview.person.email))
+            for member in db.fetch(list_companies_of, preview.person.email)
+            if db.fetch(is_company_signer, member.id, preview.person.email)
+        ],
         form=form,
         problems=form.problems,
         here=url_for("desk.erase", person_id=person_id),

@@ -70,7 +70,7 @@ def _list_signers(
     listed = {match.key: replace(match.signer, member_id=match.key) for match in planned if match.member}
     member_ids = {merged.get(key, key) for key in (*asked, *listed)}
     current = [
-        signer if signer.name or signer.member_id in asked else listed.get(signer.member_id or "", signer)
+        signer if signer.email or signer.member_id in asked else listed.get(signer.member_id or "", signer)
         for signer in drafts.suggest_signers(session, act)
         if signer.member_id in member_ids
     ]

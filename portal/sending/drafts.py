@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -13,31 +13,26 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_declined_members
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import Permission
 from portal.core.statements import is_statement
 from portal.drafting import service as drafting
 from portal.drafting.follow_ups import list_supplement_ids
 from portal.drafting.imports import service as imports
 from portal.drafting.imports.reader import ImportedLetter
-from portal.identity.people.email_addresses import address_key
 from portal.letters.service import find_letter_issue
 from portal.letters.supplements import start_supplement
 from portal.lib.company_names import get_base_key
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
-from portal.members.contact_language import get_stored_language
-from portal.members.invitations.joining import list_joined_members
 from portal.members.member_merge import map_merged_ids
 from portal.members.registry.membership import list_former_ids
 from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
+from portal.sending.references import build_rows, look_up_signers, resolve_rows
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.history import find_newer_contacts, get_current_signers, map_corrected_signers
-from portal.signoffs.requests.privacy import list_requested_people
 from portal.signoffs.requests.recipients import list_round_recipients
-from portal.signoffs.requests.signer_fields import get_signer_fields
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import build_roll
 
@@ -129,26 +124,23 @@ def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Seque
         letter_id = start_supplement(session, act, issue_id=issue.id)
     letter = drafting.lock_letter(session, letter_id)
     drafting.require_not_abandoned(letter)
-    match_signers(session, act, letter, signers, ask=False)
-    store_signers(session, letter_id, signers)
+    matches = match_signers(session, act, letter, signers, ask=False)
+    store_signers(
+        session, letter_id, signers, [match.member.id if match.member else None for match in matches]
+    )
     return letter_id
 
 
-def store_signers(session: Session, letter_id: str, signers: Sequence[Signer]) -> None:
-    """Replace the letter's stored list, which Review validates. No access check."""
+def store_signers(
+    session: Session, letter_id: str, signers: Sequence[Signer], member_ids: Sequence[str | None] = ()
+) -> None:
+    """Replace the letter's stored list, which Review validates. No access check.
+
+    *member_ids* are those of the signers' companies, if they were matched by name.
+    """
     delete_signers(session, letter_id)
-    session.add_all(
-        PlannedSigner(
-            letter_id=letter_id,
-            number=number,
-            company=signer.company,
-            picked_id=signer.member_id,
-            is_new=signer.is_new,
-            company_reading=signer.company_reading,
-            **get_signer_fields(signer),
-        )
-        for number, signer in enumerate(signers, 1)
-    )
+    member_ids = member_ids or [signer.member_id for signer in signers]
+    session.add_all(build_rows(session, letter_id, signers, member_ids))
 
 
 def delete_signers(session: Session, letter_id: str) -> None:
@@ -157,48 +149,10 @@ def delete_signers(session: Session, letter_id: str) -> None:
 
 
 def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]:
-    """Return the letter's stored list. No access check.
-
-    A contact who has joined since the letter was started has the name and job title given on joining.
-    """
+    """Return the people that the letter's stored list now stands for. No access check."""
     query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
-    rows = session.scalars(query.order_by(PlannedSigner.number))
-    signers = tuple(
-        Signer(
-            row.company,
-            member_id=row.picked_id,
-            is_new=row.is_new,
-            company_reading=row.company_reading,
-            **get_signer_fields(row),
-        )
-        for row in rows
-    )
-    return tuple(_update_contacts(session, letter_id, signers)) if signers else ()
-
-
-def _update_contacts(session: Session, letter_id: str, signers: Iterable[Signer]) -> Iterator[Signer]:
-    """Replace the names under which contacts were invited. Any other name is one that staff chose."""
-    started_at = drafting.load_letter(session, letter_id).created_at
-    joined = {
-        (company, address_key(member.contact_email), invited_name): member
-        for member, invited_name in list_joined_members(session, started_at)
-        for company in (member.id, *map(get_base_key, member.names.values()))
-    }
-    for signer in signers:
-        company = signer.member_id or get_base_key(signer.company)
-        member = joined.get((company, address_key(signer.email), signer.name))
-        yield replace(signer, name=member.contact_name, title=member.contact_title) if member else signer
-
-
-def _apply_own_corrections(session: Session, signers: Iterable[Signer]) -> tuple[Signer, ...]:
-    """Return an earlier letter's signers with the names and job titles that they have corrected since."""
-    corrected = map_corrected_signers(session)
-    return tuple(
-        replace(signer, name=member.contact_name, title=member.contact_title)
-        if (member := corrected.get((signer.member_id or "", address_key(signer.email), signer.name)))
-        else signer
-        for signer in signers
-    )
+    rows = session.scalars(query.order_by(PlannedSigner.number)).all()
+    return tuple(resolve_rows(session, letter_id, rows)) if rows else ()
 
 
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
@@ -214,24 +168,19 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
     if letter.supplements:
         is_sent = any(view.leads_to_letter for view in list_letter_rounds(session, letter_id))
         return () if is_sent else list_late_signers(session, act, letter=letter)
-    sent_requests = requests.list_letter_requests(session, act, letter_id=letter_id)
-    if is_continued := not sent_requests and letter.number > 1:
-        sent_requests = _get_continuing_signers(session, act, letter)
-    signers = tuple(
-        Signer(member.names.get(member.language, ""), member_id=member.member_id, **request.signer_fields)
-        for member in sorted(
-            members.roll_members(session, sent_requests.keys() - list_former_ids(session)),
-            key=lambda member: member.member_id,
-        )
-        if (request := sent_requests[member.member_id])
+    member_ids = set(requests.list_letter_requests(session, act, letter_id=letter_id))
+    if not member_ids and letter.number > 1:
+        member_ids = _list_continuing_members(session, letter)
+    signers = look_up_signers(session, letter_id, member_ids - list_former_ids(session))
+    return tuple(
+        replace(signer, company=member.names.get(member.language, ""))
+        for member in members.roll_members(session, sorted(signers))
+        if (signer := signers[member.member_id]).email
     )
-    return _apply_own_corrections(session, signers) if is_continued else signers
 
 
-def _get_continuing_signers(
-    session: Session, act: Actor, letter: drafting.LetterView
-) -> dict[str, requests.SignatureRequestView]:
-    """Return the signers of the case's issued letters, except for companies that said no or have left."""
+def _list_continuing_members(session: Session, letter: drafting.LetterView) -> set[str]:
+    """Return the companies of the case's issued letters, except those that said no or have left."""
     merged, continuing = map_merged_ids(session), set[str]()
     for letter_id in reversed(drafting.list_active_letter_ids(session, letter.campaign_id)):
         if issue := find_letter_issue(session, letter_id):
@@ -248,12 +197,7 @@ def _get_continuing_signers(
     participants = {
         line.member_id for line in build_roll(session, letter, include_invited=True, also=survivors)
     }
-    latest = requests.get_latest_signers(session, act, campaign_id=letter.campaign_id)
-    return {
-        merged.get(key, key): latest[key]
-        for key in sorted(continuing.intersection(latest), key=lambda key: key not in merged)
-        if merged.get(key, key) in participants
-    }
+    return {merged.get(key, key) for key in continuing} & participants
 
 
 def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> tuple[Signer, ...]:
@@ -283,15 +227,8 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
         answers = tally.get_latest_answers(session, round_id).values()
         waiting -= {answer.member_id for answer in answers if not answer.approves}
         waiting -= set(tally.list_members_with_withdrawals(session, round_id))
-    latest_requests = requests.get_latest_signers(session, act, campaign_id=letter.campaign_id)
-    signers = (
-        replace(signer, **request.signer_fields)
-        if (request := latest_requests.get(signer.member_id or ""))
-        else signer
-        for signer in suggest_signers(session, act)
-        if signer.member_id in waiting
-    )
-    return _apply_own_corrections(session, (signer for signer in signers if signer.email))
+    signers = suggest_signers(session, act, letter_id=letter.id)
+    return tuple(signer for signer in signers if signer.member_id in waiting and signer.email)
 
 
 def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> list[Signer]:
@@ -302,40 +239,12 @@ def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterV
     return [Signer(name, "", "") for name in names if get_base_key(name) not in own_keys]
 
 
-def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
-    """Return a signer for each member: its contact or its latest signer, whichever was chosen later.
-
-    Without either, suggest a signatory or else the bare contact address. The job title is only ever the
-    contact's, because one that a signer entered would reveal that the company answered.
-    """
+def suggest_signers(session: Session, act: Actor, *, letter_id: str | None = None) -> tuple[Signer, ...]:
+    """Return each member's signer for the letter, or for a new one. See `look_up_signers`."""
     require_permission(act, Permission.round_open)
     registry = members.list_members(session, act)
-    latest = get_current_signers(session, None)
-    seats = members.get_active_seats_by_member(session, [member.id for member in registry], Role.signatory)
-    asked = {
-        (old.member_id, address_key(old.email)) for old in list_requested_people(session) if not old.for_works
-    }
-    newer_contacts = find_newer_contacts(session, registry)
-    suggestions = []
-    for member in registry:
-        name, email = member.contact_name, member.contact_email
-        request = latest.get(member.id)
-        if member.id not in newer_contacts:
-            if request:
-                name, email = request.name, request.email
-            elif (member.id, address_key(email)) in asked:  # Its request was revoked, for example by voiding.
-                name = email = ""
-        if not (request or (name and email)) and (seat := next(iter(seats.get(member.id, ())), None)):
-            name, email = seat.person_name, seat.email
-        suggestions.append(
-            Signer(
-                str(get_localized_text(member.names, act.language)),
-                name,
-                email,
-                member.id,
-                language=get_stored_language(member, email)
-                or (request.language if request and request.email == email else ""),
-                title=member.contact_title if name and name == member.contact_name else "",
-            )
-        )
-    return _apply_own_corrections(session, suggestions)
+    signers = look_up_signers(session, letter_id, [member.id for member in registry])
+    return tuple(
+        replace(signers[member.id], company=str(get_localized_text(member.names, act.language)))
+        for member in registry
+    )

@@ -30,6 +30,7 @@ from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.working_copy import MAX_NOTE
 from portal.sending.addressees import build_addressee, detect_addressee, suggest_addressee
 from portal.sending.terms import LinkChoice, Terms
+from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.signoffs.quorum.rules import RULE_PRESETS
 from portal.signoffs.sign_on.links import MAX_ELIGIBILITY
@@ -139,6 +140,8 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     copy_colleagues = BooleanField(_l("Copy companies’ colleagues"), default=True)
     offers_copies = HiddenField()
     """Set by a page that shows the choice. A program that omits it copies nobody."""
+    appoint = SelectMultipleField(validate_choice=False)
+    offers_future = FutureLettersForm.offers_future
     issuers = SelectMultipleField(
         _l("Companies that issue the letter jointly with the association"),
         option_widget=CheckboxInput(),
@@ -162,6 +165,10 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
             if self.offers_copies.data or self.copy_colleagues.raw_data
             else None
         )
+
+    def get_appointed(self) -> list[str] | None:
+        """Return the members ticked under “Future letters too”, or None if the request had no such choice."""
+        return list(self.appoint.data or ()) if self.offers_future.data else None
 
     def carry_terms(self, terms: Terms, now: datetime) -> None:
         """Start from the letter's earlier terms, except in the fields that were submitted."""

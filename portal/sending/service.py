@@ -95,6 +95,7 @@ def send_for_signature(
     accept_typed_signatories: bool = True,
     pause_at_deadline: bool = False,
     copy_colleagues: bool | None = None,
+    appoint: Collection[str] | None = None,
 ) -> signoffs.RoundView:
     """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
 
@@ -109,7 +110,7 @@ def send_for_signature(
     *seen* is the `Review.digest` that was displayed. *letter_options*, if given, and *order_rule* are saved
     in the campaign first. So are *issuers*, the keys of the joint issuers, which must sign besides *rule*;
     None keeps those that are marked already. See `open_round` for *accept_typed_signatories* and
-    *pause_at_deadline*, and `request_signatures` for *copy_colleagues*.
+    *pause_at_deadline*, and `request_signatures` for *copy_colleagues* and *appoint*.
 
     Raises `ValidationError`, `StaleDataError` if *seen* is out of date, and `Conflict` if a readiness check
     fails or the letter was already sent on other terms.
@@ -127,7 +128,9 @@ def send_for_signature(
         return review.sent_round
     _require_current(review, seen)
     member_ids = _get_or_create_members(session, act, review.matches)
-    ask = partial(_request_signatures, message=message, about=about, copy_colleagues=copy_colleagues)
+    ask = partial(
+        _request_signatures, message=message, about=about, copy_colleagues=copy_colleagues, appoint=appoint
+    )
     if review.letter.supplements and (open_round := review.open_round):
         _extend_roll(session, act, open_round, review.new_signers, member_ids)
         ask(session, act, open_round, review.new_signers, member_ids)
@@ -214,6 +217,7 @@ def circulate_letter(
     deadline: datetime | None = None,
     issuers: Collection[str] | None = None,
     copy_colleagues: bool | None = None,
+    appoint: Collection[str] | None = None,
 ) -> None:
     """Publish the working copy and ask the signers' companies for comments by *deadline*. No vote is opened.
 
@@ -251,6 +255,7 @@ def circulate_letter(
             message=message,
             due=deadline,
             copy_colleagues=copy_colleagues,
+            appoint=appoint,
         )
         delete_signers(session, letter_id)
     for match in newcomers:
@@ -307,6 +312,7 @@ def add_signer(
     signer: Signer,
     about: str = "",
     copy_colleagues: bool | None = None,
+    future_letters: bool | None = None,
 ) -> signoffs.RollLine:
     """Add a company to an open vote and ask its signer to sign. An unknown company becomes a member.
 
@@ -320,7 +326,15 @@ def add_signer(
     member_ids = _get_or_create_members(session, act, [match])
     line = signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
     _request_signatures(
-        session, act, view, [match], member_ids, message="", about=about, copy_colleagues=copy_colleagues
+        session,
+        act,
+        view,
+        [match],
+        member_ids,
+        message="",
+        about=about,
+        copy_colleagues=copy_colleagues,
+        appoint=requests.choose_appointed(line.member_id, future_letters=future_letters),
     )
     return line
 
@@ -351,6 +365,7 @@ def _request_signatures(
     message: str,
     about: str,
     copy_colleagues: bool | None,
+    appoint: Collection[str] | None,
 ) -> None:
     invitees = [
         _to_invitee(view.subject, member_ids[match.key], match.signer_with_language) for match in matches
@@ -363,6 +378,7 @@ def _request_signatures(
         message=message,
         about=about,
         copy_colleagues=copy_colleagues,
+        appoint=appoint,
     )
 
 

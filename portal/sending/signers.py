@@ -85,6 +85,8 @@ class Signer:
     is_new: bool = False
     title: str = field(default="", compare=False)
     company_reading: str = field(default="", compare=False)
+    suggested: str = field(default="", compare=False)
+    """Identifies the person who was looked up, so that a row left unedited is saved as a reference."""
 
 
 @dataclass(frozen=True)

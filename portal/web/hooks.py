@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from portal.evidence.service import ExpectedExhibit
     from portal.identity.service import SsoRegistry
     from portal.notifications.failures.resend import ResendPolicy
-    from portal.signoffs.requests.history import CurrentSigner
     from portal.signoffs.rounds.readiness import SealFacts
 
 EXTENSION_KEY: Final = "rensho-hooks"
@@ -65,10 +64,8 @@ class Hooks:
     # Unused; kept for compatibility
     render_round_status: Callable[..., str] | None = None
 
-    # Signers who need no account (`portal.signoffs.requests.history`)
-    get_current_signers: Callable[[Session, Collection[str] | None], Mapping[str, CurrentSigner]] | None = (
-        None
-    )
+    # Unused; kept for compatibility
+    get_current_signers: Callable[[Session, Collection[str] | None], Mapping[str, Any]] | None = None
 
     # Whether the association works in Japanese (`AssociationView.uses_japanese`)
     uses_japanese: Callable[[], bool] = lambda: True

@@ -7,6 +7,7 @@ import lxml.html
 import pytest
 
 from portal import db
+from portal._deprecated.inferred_signers import find_replaced_signers
 from portal.api.v1.members import MemberEntry
 from portal.core.permissions import Role
 from portal.dashboard import member_merge
@@ -16,7 +17,6 @@ from portal.members import service as members
 from portal.privacy import data_export, erasure
 from portal.sending import service as sending
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.history import find_replaced_signers
 from tests.conftest import make_actor
 from tests.sending.link_visitor import JANE, read_mail
 from tests.support.scenarios.voting_site import Site

@@ -7,6 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal._deprecated.inferred_signers import get_current_signers
 from portal.campaigns import service as campaigns
 from portal.dashboard import member_merge
 from portal.drafting.imports.reader import import_text
@@ -19,7 +20,6 @@ from portal.sending.signer_table import SignerTable
 from portal.sending.signers import read_signer_table
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.history import get_current_signers
 from portal.signoffs.requests.privacy import erase_signer
 from tests.drafting.letters import FINISHED
 from tests.sending.link_visitor import JANE, YAMADA, Visitor

@@ -6,13 +6,13 @@ import lxml.html
 import pytest
 
 from portal import db
+from portal._deprecated.inferred_signers import get_current_signers
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.sending import service as sending
 from portal.sending.signers import read_signer_table
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.history import get_current_signers
 from tests.sending.link_visitor import JANE, Visitor, read_mail
 from tests.sending.secretary import NEW
 from tests.support.scenarios.office import LETTER

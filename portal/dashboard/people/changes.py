@@ -69,7 +69,7 @@ def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str
         raise ValidationError([FieldError("email", msg("Enter a different email address."))])
     people.remove_person(session, act, member_id=member_id, email=entry.person.email, about=passing.about)
     if successor and entry.is_signer:
-        people.choose_signer(session, act, member_id=member_id, person=successor)
+        people.fill_vacancy(session, act, member_id=member_id, person=successor)
     _settle(session, act, member_id, entry, replace(passing, successor=successor))
 
 
@@ -91,12 +91,18 @@ def list_open_cases(
 
 
 def choose_signer(
-    session: Session, act: Actor, *, member_id: str, person: CompanyPerson, passing: Passing
+    session: Session,
+    act: Actor,
+    *,
+    member_id: str,
+    person: CompanyPerson,
+    passing: Passing,
+    keep_copied: bool | None = None,
 ) -> None:
     """Make *person* the signer, also of the chosen open letters. A colleague who had them stays copied."""
     _lock_cases(session, act, member_id)
     person = people.clean_person(person)
-    people.choose_signer(session, act, member_id=member_id, person=person)
+    people.choose_signer(session, act, member_id=member_id, person=person, keep_copied=keep_copied)
     copied = {address_key(one.email) for one in list_colleagues(session, [member_id]).get(member_id, ())}
     for campaign_id, view in list_open_cases(session, act, member_id=member_id, email=person.email).items():
         if campaign_id in passing.campaign_ids:
@@ -109,6 +115,7 @@ def choose_signer(
                 email=person.email,
                 about=passing.about,
                 keep_copied=view.request is not None and address_key(view.request.email) in copied,
+                future_letters=False,
             )
     holders.correct_details(session, member_id, replace(person, title=""), person)
 

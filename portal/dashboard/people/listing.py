@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sqlalchemy.orm import Session
@@ -14,10 +14,11 @@ from portal.dashboard.signers import list_signers
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.member_merge import list_company_ids
+from portal.members.people.appointments import has_appointee
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id, list_colleagues
 from portal.members.people.service import get_contact
+from portal.members.people.signers import find_company_signer
 from portal.sending.privacy import get_contact_entry_id
-from portal.signoffs.requests import history
 from portal.signoffs.requests.holders import HeldCase, list_held_cases
 from portal.signoffs.requests.privacy import RequestedPerson
 
@@ -42,16 +43,7 @@ class PersonEntry:
     @property
     def is_editable(self) -> bool:
         """Whether the person has more than an account, which is managed separately."""
-        return self.is_contact or self.is_colleague or bool(self.cases)
-
-
-def get_appointed_signers(
-    session: Session, member_ids: Collection[str] | None
-) -> dict[str, history.CurrentSigner]:
-    """Return each member's last requested signer, unless its contact is newer. No access check."""
-    signers = history.get_current_signers(session, member_ids)
-    newer = history.find_newer_contacts(session, members.load_members(session, signers).values())
-    return {member_id: signer for member_id, signer in signers.items() if member_id not in newer}
+        return self.is_signer or self.is_contact or self.is_colleague or bool(self.cases)
 
 
 def list_people(session: Session, act: Actor, *, member_id: str) -> list[PersonEntry]:
@@ -60,8 +52,9 @@ def list_people(session: Session, act: Actor, *, member_id: str) -> list[PersonE
     seats = {address_key(seat.email): seat for seat in members.list_seats(session, act, member_id=member_id)}
     colleagues = list_colleagues(session, [member_id]).get(member_id, [])
     cases = list_held_cases(session, member_id, act.at) if act.is_staff else []
-    appointed = get_appointed_signers(session, [member_id]).get(member_id) if act.is_staff else None
-    listed = [contact, *colleagues] if contact else colleagues
+    signer = find_company_signer(session, member_id)
+    appointee = signer if has_appointee(session, member_id) else None
+    listed = [person for person in (appointee, contact, *colleagues) if person]
     people: dict[str, CompanyPerson] = {}
     for person in (
         *listed,
@@ -71,15 +64,13 @@ def list_people(session: Session, act: Actor, *, member_id: str) -> list[PersonE
         people.setdefault(address_key(person.email), person)
     erasure_ids = {address_key(entry.email): entry.id for entry in _list_requested(session, act, member_id)}
     erasure_ids |= {address_key(one.email): get_contact_entry_id(member_id, one.email) for one in listed}
-    signer_keys = (address_key(signer.email) for signer in (appointed, contact) if signer)
-    signer_key = next((key for key in signer_keys if key in people), None)
     entries = [
         PersonEntry(
             id=get_person_entry_id(member_id, person.email),
             person=person,
-            is_signer=key == signer_key,
-            is_contact=person is contact,
-            is_colleague=person in colleagues,
+            is_signer=_has_address(key, signer),
+            is_contact=_has_address(key, contact),
+            is_colleague=_has_address(key, *colleagues),
             cases=[held for held in cases if address_key(held.person.email) == key],
             seat=seats.get(key),
             erasure_id=erasure_ids.get(key) if act.may(Permission.person_manage) else None,
@@ -87,6 +78,10 @@ def list_people(session: Session, act: Actor, *, member_id: str) -> list[PersonE
         for key, person in people.items()
     ]
     return sorted(entries, key=lambda entry: not entry.is_signer)
+
+
+def _has_address(key: str, *people: CompanyPerson | None) -> bool:
+    return any(address_key(person.email) == key for person in people if person)
 
 
 def list_former_people(

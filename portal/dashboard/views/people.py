@@ -9,7 +9,7 @@ from typing import Any, Final
 from flask import abort, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import BooleanField, RadioField, SelectField, SelectMultipleField, StringField
+from wtforms import BooleanField, HiddenField, RadioField, SelectField, SelectMultipleField, StringField
 from wtforms.validators import Length
 from wtforms.widgets import CheckboxInput
 
@@ -28,6 +28,7 @@ from portal.members.invitations.revocation import can_join_without_account
 from portal.members.people.access import needs_step_up
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import add_colleague
+from portal.members.people.signers import find_company_signer
 from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.holders import list_companies_of, list_unissued_signatures
 from portal.signoffs.requests.stage import Stage
@@ -61,6 +62,9 @@ class _PersonForm(StepUpForm):
         validate_choice=False,  # A case that has changed since the page was shown is left alone.
     )
     remove_account = BooleanField(_l("Also remove their account from this company"), default=True)
+    keep_copied = BooleanField(_l("Keep the current signer copied"), default=True)
+    offers_copy = HiddenField(render_kw={"value": "yes"})
+    """Tells an unticked ``keep_copied`` from a client that has no such box."""
     is_strict = False
     changes_roles = False
     """Whether saving may invite someone to a role, or end one."""
@@ -126,7 +130,14 @@ def correct_person(member_id: str) -> ResponseReturnValue:
             if address_key(form.person.email.strip()) == entry.key:
                 return _return_to_company(msg("Details saved."), member_id)
             return _report_ending(entry, member_id)
-    return _render("correct", member_id, form, entry, has_others=bool(others))
+    return _render(
+        "correct",
+        member_id,
+        form,
+        entry,
+        has_others=bool(others),
+        usual=db.fetch(find_company_signer, member_id),
+    )
 
 
 @route(bp, "/members/<member_id>/people/remove", Permission.member_edit, methods=["GET", "POST"])
@@ -156,7 +167,8 @@ def remove_person(member_id: str) -> ResponseReturnValue:
                 passing=form.get_passing(successor),
             )
             return _report_ending(entry, member_id)
-    return _render("remove", member_id, form, entry, typed=_TYPED)
+    remaining = db.fetch(find_company_signer, member_id, entry.key)
+    return _render("remove", member_id, form, entry, typed=_TYPED, nobody=_NOBODY, remaining=remaining)
 
 
 @route(bp, "/members/<member_id>/people/signer", Permission.member_edit, methods=["GET", "POST"])
@@ -178,10 +190,11 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
                 member_id=member_id,
                 person=form.person,
                 passing=form.get_passing(),
+                keep_copied=form.keep_copied.data if form.offers_copy.data else None,
             )
             message = msg("%(name)s is now the signer.", name=form.person.name or form.person.email)
             return _return_to_company(message, member_id)
-    former = next((other.person for other in people if other.is_contact and other is not entry), None)
+    former = next((other.person for other in people if other.is_signer and other is not entry), None)
     return _render("signer", member_id, form, entry, former=former)
 
 

@@ -155,13 +155,6 @@ def list_corrected_contacts(session: Session) -> list[tuple[MemberView, datetime
     return [(member_view(row), row.proposed_at) for row in session.scalars(query) if row.proposed_at]
 
 
-def list_joined_members(session: Session, since: datetime) -> list[tuple[MemberView, str]]:
-    """Return each member whose contact has joined *since*, with the name invited. No access check."""
-    is_accepted = (Invitation.member_id == Member.id) & (Invitation.answered_at == Member.joined_at)
-    query = sa.select(Member, Invitation.name).join(Invitation, is_accepted).where(Member.joined_at >= since)
-    return [(member_view(row), name) for row, name in session.execute(query)]
-
-
 def list_name_proposals(session: Session) -> list[tuple[MemberView, Mapping[str, str]]]:
     """Return each current member that has undecided names, with those names. The caller checks access."""
     return [(member_view(row), row.proposed_names) for row in _query_name_proposals(session)]

@@ -23,6 +23,11 @@ def store_signer(session: Session, member: Member, person: CompanyPerson) -> Non
         session.execute(sa.insert(Appointee).values(member_id=member.id, email_key=key, **vars(person)))
 
 
+def has_appointee(session: Session, member_id: str) -> bool:
+    """Return True if someone was appointed instead of the member's contact."""
+    return session.scalar(sa.select(Appointee.member_id).filter_by(member_id=member_id)) is not None
+
+
 def clear_appointee(session: Session, member_id: str, email: str) -> None:
     """Clear the member's appointee if they have this address."""
     session.execute(sa.delete(Appointee).filter_by(member_id=member_id, email_key=address_key(email)))

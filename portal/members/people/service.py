@@ -120,25 +120,34 @@ def choose_signer(
     member, colleagues = _lock_people(session, act, member_id)
     person, contact = clean_person(person), get_contact(member_view(member))
     key, former = address_key(person.email), signers.find_company_signer(session, member_id)
-    becomes_contact = address_key(member.contact_email or member.blanked_email) in {"", key}
-    if (
-        keep_copied is None
-        and contact
-        and not appointments.is_former_signer(session, member_id, contact.email)
-    ):
-        former, keep_copied, becomes_contact = contact, True, True
+    replaces_contact = keep_copied is None and not appointments.is_former_signer(
+        session, member_id, member.contact_email
+    )
+    if replaces_contact:
+        former, keep_copied = contact, True
     if former and (former_key := address_key(former.email)) != key:
+        appointments.dismiss_signer(session, member_id, former.email)
         if keep_copied and former_key not in colleagues:
             _require_room(len(colleagues.keys() - {key}) + 1)
             _store_colleague(session, act, member_id, former)
         elif keep_copied is False and former_key in colleagues:
             session.delete(colleagues[former_key])
+    if replaces_contact:
+        _store_contact(session, act, member, person)
+    fill_vacancy(session, act, member_id=member_id, person=person)
+
+
+def fill_vacancy(session: Session, act: Actor, *, member_id: str, person: CompanyPerson) -> None:
+    """Appoint the successor of a signer who has just been removed or replaced. Nobody else's role changes."""
+    member, colleagues = _lock_people(session, act, member_id)
+    key = address_key(person.email)
     if key in colleagues:
         session.delete(colleagues[key])
         session.flush()
-    signers.appoint_signer(session, act, member_id, person)
-    if becomes_contact:
+    if address_key(member.contact_email or member.blanked_email) in {"", key}:
         _store_contact(session, act, member, person)
+    appointments.store_signer(session, member, person)
+    log.append(session, act, "members:signer:appointed", member_id, {})
 
 
 def replace_colleagues(

@@ -262,7 +262,7 @@ def edit_member(
     former_email = member.contact_email or member.blanked_email
     is_new_address = address_key(row.contact_email) != address_key(member.contact_email)
     if is_correction is None:
-        is_correction = bool(former_email and row.contact_name) and row.contact_name == member.contact_name
+        is_correction = bool(row.contact_name) and row.contact_name == member.contact_name
     if is_new_address or row.contact_name not in {None, member.contact_name}:
         member.contact_changed_at = act.at
     if row.contact_name not in {None, "", member.contact_name}:  # It replaces another name at that mailbox.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
 
 from flask import render_template, request
 from flask.typing import ResponseReturnValue
@@ -13,13 +12,14 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity.people.email_addresses import address_key
 from portal.members import filters
 from portal.members import service as members
 from portal.members.invitations.overview import get_join_statuses
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.names import get_order_rule_for_language
 from portal.members.people.colleagues import list_colleagues
+from portal.members.people.service import get_contact
+from portal.members.people.signers import get_company_signers
 from portal.members.registry import ordering
 from portal.members.registry.service import uses_member_weights
 from portal.members.views.base import bp
@@ -27,7 +27,6 @@ from portal.web.access import route
 from portal.web.components import tables
 from portal.web.components.table_view import TableListing, get_table_listing
 from portal.web.context import current_actor, current_language
-from portal.web.hooks import get_hooks
 from portal.web.layout import shows_japanese
 from portal.web.responses import make_download_response
 
@@ -41,14 +40,9 @@ def index() -> ResponseReturnValue:
     statuses = db.read(get_join_statuses, act)
     rows = [member for member in page.rows if member.id in statuses]  # One may have just been merged.
     ids = [member.id for member in rows]
-    signers = _get_signers(ids)
+    signers = db.fetch(get_company_signers, ids)
     signatories = db.read(members.find_members_with_signatory, act, member_ids=ids)
-    has_other_signer = any(
-        address_key(signers[member.id].email) != address_key(member.contact_email)
-        or (signers[member.id].name and not member.contact_name)
-        for member in rows
-        if member.id in signers
-    )
+    has_other_signer = any(signers.get(member.id) != get_contact(member) for member in rows)
     is_strict = not db.fetch(can_join_without_account)
     is_used = {
         "actions": act.may(Permission.member_edit),
@@ -83,12 +77,6 @@ def _hide_unused(table: TableListing, is_used: Mapping[str, bool]) -> TableListi
         )
     choices = tuple(choice for choice in table.spec.choices if choice.name not in hidden)
     return replace(table, spec=replace(table.spec, columns=columns, choices=choices))
-
-
-def _get_signers(member_ids: list[str] | None) -> Mapping[str, Any]:
-    """Return the current signers by member id. Only staff see them."""
-    query = get_hooks().get_current_signers
-    return db.fetch(query, member_ids) if query and current_actor().is_staff else {}
 
 
 def _get_table(act: Actor) -> TableListing:
@@ -127,7 +115,7 @@ def _query_members(act: Actor, table: TableListing) -> tuple[members.MemberView,
         matches = tuple(member for member in matches if member.id in ids)
     can_sign = None
     if query.get_filter("signatory"):
-        can_sign = {*db.read(members.find_members_with_signatory, act), *_get_signers(None)}
+        can_sign = set(db.fetch(get_company_signers, None))
     return filters.filter_and_sort_members(query, matches, can_sign=can_sign)
 
 

@@ -21,6 +21,7 @@ from portal.sending.signers import Signer
 from portal.sending.terms import find_terms
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
+from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests import service as requests
 from portal.web.access import route
@@ -31,7 +32,7 @@ from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect, flash_problem
 
 
-class AddSignerForm(StepUpForm):
+class AddSignerForm(FutureLettersForm, StepUpForm):
     """A company and its signer. Step-up is needed only at Strict assurance."""
 
     permission = Permission.invitation_send
@@ -90,6 +91,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                     signer=match.signer,
                     about=form.about,
                     copy_colleagues=copies,
+                    future_letters=form.get_future_choice(),
                 )
             except StepUpRequiredError as error:
                 status = error.status

@@ -24,16 +24,15 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
-from portal.identity.people.email_addresses import address_key
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members import service as members
 from portal.members.names import is_sortable
-from portal.members.people.colleagues import list_colleagues
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
 from portal.sending.review import list_annex_gaps, needs_note
+from portal.sending.signer_notes import list_copied_names, list_typed_exceptions
 from portal.sending.terms import (
     Terms,
     circulate_on_terms,
@@ -58,7 +57,6 @@ from portal.signoffs.quorum import builder
 from portal.signoffs.quorum.evaluation import describe_quorum_rule, parse_rule
 from portal.signoffs.quorum.rules import NO_MINIMUM, RULE_PRESETS
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.history import find_outgoing_signers, find_replaced_signers
 from portal.signoffs.sign_on import links
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
 from portal.web.access import route
@@ -314,6 +312,7 @@ def _submit(
         "letter_options": form.get_letter_options(),
         "order_rule": form.order_rule.data,
         "issuers": form.get_issuers(),
+        "appoint": form.get_appointed(),
     }
     if _needs_step_up(act, form, letter_review):
         act = form.verify_step_up()
@@ -371,7 +370,6 @@ def _render_review(
         rule_text = editor.rule and describe_quorum_rule(editor.rule, names)
     campaign_id = letter_review.letter.campaign_id
     categories = sorted({line.category for line in letter_review.lines} - {""})
-    addresses = {match.key: match.signer.email for match in letter_review.matches if match.member}
     page = render_template(
         "sending/review.html",
         review=letter_review,
@@ -407,9 +405,8 @@ def _render_review(
         is_strict=db.fetch(requests.needs_step_up, campaign_id),
         needs_step_up=_needs_step_up(act, form, letter_review),
         newcomers=db.read(service.list_newcomers, act, review=letter_review),
-        replaced=db.fetch(find_replaced_signers, addresses),
-        outgoing=db.fetch(find_outgoing_signers, campaign_id, addresses),
-        colleagues=_list_copied(addresses),
+        typed_signers=db.fetch(list_typed_exceptions, letter_review),
+        colleagues=db.fetch(list_copied_names, letter_review),
         categories=categories,
         kinds=CONDITION_KIND_LABELS,
         hidden_kinds=list_hidden_rule_kinds(categories, letter_review.frame),
@@ -426,21 +423,6 @@ def _describe_order(letter_review: service.Review) -> str:
     return msg("No particular order (some phonetic or Latin-script names are missing)").render(
         current_language()
     )
-
-
-def _list_copied(signers: dict[str, str]) -> dict[str, list[str]]:
-    """Return the colleagues' names by member id, apart from the addresses in *signers*."""
-    return {
-        member_id: names
-        for member_id, people in db.fetch(list_colleagues, list(signers)).items()
-        if (
-            names := [
-                one.name or one.email
-                for one in people
-                if address_key(one.email) != address_key(signers[member_id])
-            ]
-        )
-    }
 
 
 @route(bp, "/drafts/<letter_id>/preview.pdf", Permission.round_open)

@@ -39,10 +39,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
     """Paste, upload or pick the people who will be asked to sign, and correct them in a table."""
     act = current_actor()
     letter = db.read(supplements.preview_supplement, act, letter_id=letter_id)
-    signed_ids = set(letter.supplements.signed if letter.supplements else ())
-    suggestions = [
-        signer for signer in db.read(service.suggest_signers, act) if signer.member_id not in signed_ids
-    ]
+    suggestions = _list_suggestions(act, letter)
     form = SignersForm()
     table, entries = form.load_table(), SignerEntries()
     offered: list[Signer] = []
@@ -93,6 +90,13 @@ def signers(letter_id: str) -> ResponseReturnValue:
     )
     is_rejected = problems or form.errors or (form.is_continuing and any(row.has_error for row in rows))
     return page, 422 if is_rejected else 200
+
+
+def _list_suggestions(act: Actor, letter: drafting.LetterView) -> list[Signer]:
+    """Return the signers of the members that have not signed the letter."""
+    signed_ids = set(letter.supplements.signed if letter.supplements else ())
+    suggestions = db.read(service.suggest_signers, act, letter_id=letter.id)
+    return [signer for signer in suggestions if signer.member_id not in signed_ids]
 
 
 def _update_table(

@@ -21,6 +21,7 @@ from portal.drafting.text.inline import to_plain_text
 from portal.members.people.colleagues import CompanyPerson
 from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.forms.answers import SignoffForm
+from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.web.form_recovery import SavedForm, load_saved_form
 from portal.web.forms import Form
 from portal.web.imports import TABLE_FILE_TYPES
@@ -109,7 +110,7 @@ class SignInCodeForm(ResumeForm):
     )
 
 
-class ColleagueForm(Form):
+class ColleagueForm(FutureLettersForm):
     """The colleague who should sign, or upload the works list: one of the company's people, or a new one."""
 
     person = RadioField(_l("Whom do you want to ask?"), validate_choice=False)

@@ -19,8 +19,11 @@ from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.invitations.signers import Invitee
+from portal.members.people.appointments import is_former_signer
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
-from portal.signoffs.requests import case, dispatch
+from portal.members.people.service import get_contact
+from portal.members.people.signers import get_company_signers
+from portal.signoffs.requests import case, dispatch, history
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest, is_for_case
 from portal.signoffs.requests.stage import Stage, get_request_stage
 
@@ -38,14 +41,15 @@ def send_copies(
     """Email the colleagues of members whose signers have just been sent *mailing*.
 
     If *copy_colleagues* is true, the companies' listed colleagues are copied. If it is false, they are no
-    longer copied on this letter, and None changes nothing. A former signer who was kept copied stays so.
+    longer copied on this letter, and None changes nothing. A former signer who was kept copied stays so,
+    and one who was not stays out of the case.
     """
     stage = mailing.stage
     listed = list_colleagues(session, member_ids)
     has_copies = sa.exists().where(is_for_case(stage.campaign_id), SignatureRequest.is_copy)
     if stage.assurance is Assurance.strict or not (listed or session.scalar(sa.select(has_copies))):
         return
-    invitees = []
+    invitees, ended = [], history.list_ended_in_case(session, stage.campaign_id)
     for member_id, rows in dispatch.lock_case(session, act, stage.campaign_id, member_ids).items():
         colleagues = {address_key(person.email): person for person in listed.get(member_id, ())}
         people = dict(colleagues) if copy_colleagues else {}
@@ -61,7 +65,7 @@ def send_copies(
         invitees += [
             Invitee(member_id, person.name, person.email, person.language or language, "")
             for key, person in people.items()
-            if key not in signers and can_be_asked(session, person.email)
+            if key not in signers and (member_id, key) not in ended and can_be_asked(session, person.email)
         ]
     if invitees:
         dispatch.send_requests(session, act, invitees, replace(mailing, for_works=True, is_copy=True))
@@ -100,16 +104,15 @@ def reissue_copies(session: Session, act: Actor, earlier: Sequence[SignatureRequ
 
 def list_successors(session: Session, stage: Stage, member_id: str) -> list[CompanyPerson]:
     """Return the company's people, and those copied in the case, except its signer there."""
-    member = members.load_member(session, member_id)
+    contact = get_contact(members.load_member(session, member_id))
     rows = session.scalars(dispatch.select_in_case(session, stage.campaign_id, member_id)).all()
     candidates = [
-        CompanyPerson(
-            member.contact_email, member.contact_name, member.contact_title, member.contact_language
-        ),
+        *get_company_signers(session, [member_id]).values(),
+        *([contact] if contact and not is_former_signer(session, member_id, contact.email) else []),
         *list_colleagues(session, [member_id]).get(member_id, ()),
         *(_to_person(row) for row in rows if row.is_copy),
     ]
-    seen, people = {"", *(row.email_key for row in rows if not row.for_works)}, []
+    seen, people = {row.email_key for row in rows if not row.for_works}, []
     for person in candidates:
         if (key := address_key(person.email)) not in seen:
             seen.add(key)

@@ -6,7 +6,7 @@ Replacing a signer writes to every letter of the case, so the caller must lock t
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -25,20 +25,18 @@ from portal.drafting.service import load_letter
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
-from portal.members.contacts import clear_initial_contact
 from portal.members.invitations import signers
 from portal.members.invitations.joining import record_letter_sent
-from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.invitations.service import get_invitee_name_error
-from portal.members.member_merge import list_company_ids, map_merged_ids
+from portal.members.member_merge import get_company_id, list_company_ids, map_merged_ids
+from portal.members.people.appointments import dismiss_signer
 from portal.signoffs.models import Round
-from portal.signoffs.requests import accounts, case, former_signers, history, links
+from portal.signoffs.requests import accounts, appointments, case, former_signers, history, links
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.links import Purpose
 from portal.signoffs.requests.models import (
     HAS_ENDED,
     IS_CURRENT,
-    SignatureLink,
     SignatureRequest,
     is_for_case,
     is_for_letter,
@@ -66,6 +64,8 @@ class Mailing:
     comments_due: datetime | None = None
     for_works: bool = False
     is_copy: bool = False
+    appoint: Collection[str] | None = None
+    """The members whose new signer also signs future letters. None means all."""
 
 
 def select_current(letter_id: str, member_ids: Collection[str]) -> sa.Select[SignatureRequest]:
@@ -150,8 +150,9 @@ def send_requests(
     """
     stage = mailing.stage
     existing = lock_case(session, act, stage.campaign_id, [invitee.member_id for invitee in invitees])
-    by_purpose = defaultdict(list)
-    for row in _build_requests(session, act, invitees, mailing):
+    by_purpose, new_rows = defaultdict(list), _build_requests(session, act, invitees, mailing)
+    _appoint(session, act, new_rows, existing, mailing)
+    for row in new_rows:
         in_case = existing[row.member_id]
         if not row.is_copy:
             _end_other_signers(session, act, in_case, row)
@@ -174,6 +175,27 @@ def send_requests(
             history.recall_details(session, stage.campaign_id, rows)
         _store(session, act, rows)
         links.queue_request_emails(session, act, rows, stage, signing_in=signing_in, purpose=purpose)
+
+
+def _appoint(
+    session: Session,
+    act: Actor,
+    rows: Sequence[SignatureRequest],
+    existing: Mapping[str, Sequence[SignatureRequest]],
+    mailing: Mailing,
+) -> None:
+    """Apply `Mailing.appoint`. Asking a case's signer again appoints them only if that was chosen."""
+    if mailing.for_works:
+        return
+    candidates = []
+    for row in rows:
+        holders = [old for old in existing[row.member_id] if not (old.for_works or old.revoked_at)]
+        if row.member_id in (mailing.appoint or ()) or not any(is_same_person(old, row) for old in holders):
+            candidates.append(row)
+        for old in holders:
+            if mailing.appoint is None and act.is_staff and old.email_key != row.email_key:
+                appointments.clear_replaced_contact(session, act, old)
+    appointments.appoint_as_chosen(session, act, candidates, mailing.appoint)
 
 
 def _update_details(old: SignatureRequest, row: SignatureRequest) -> None:
@@ -229,6 +251,7 @@ def replace_request(
         on_letter = (old for old in existing if old.letter_id == row.letter_id and not old.for_works)
         row.comments_due = next((old.comments_due for old in on_letter), None)
     if not row.for_works:
+        _appoint(session, act, [row], {row.member_id: existing}, mailing)
         _end_other_signers(session, act, existing, row)
     _revoke_all(session, act, [old for old in existing if old.for_works == row.for_works and not old.is_copy])
     accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
@@ -302,6 +325,13 @@ def revoke(session: Session, act: Actor, row: SignatureRequest) -> None:
     log.append(session, act, "signoffs:request:revoked", row.id, {"round": row.round_id})
 
 
+def dismiss(session: Session, act: Actor, row: SignatureRequest) -> None:
+    """Revoke a request without a successor. A signer is then not asked to sign future letters by default."""
+    if not (row.for_works or row.revoked_at):
+        dismiss_signer(session, get_company_id(session, row.member_id), row.email)
+    revoke(session, act, row)
+
+
 def _revoke_all(session: Session, act: Actor, rows: Sequence[SignatureRequest]) -> None:
     for row in rows:
         revoke(session, act, row)
@@ -316,20 +346,15 @@ def _is_same_task(session: Session, old: SignatureRequest, row: SignatureRequest
 def _end_other_signers(
     session: Session, act: Actor, existing: Sequence[SignatureRequest], row: SignatureRequest
 ) -> None:
-    """Revoke the requests of any signer other than that of *row*, and what they delegated."""
+    """Revoke the requests of any signer other than that of *row*. Staff also end what they delegated."""
     current = (old for old in existing if not old.for_works and not old.revoked_at)
     member_ids = {old.member_id for old in current if not is_same_person(old, row)}
     _revoke_all(session, act, [old for old in existing if old.is_copy and old.email_key == row.email_key])
     replaced = [old for old in existing if old.member_id in member_ids and not old.is_copy]
-    _revoke_all(session, act, replaced)
+    _revoke_all(session, act, [old for old in replaced if act.is_staff or not old.for_works])
     for old in replaced:
         if act.is_staff and old.email_key != row.email_key:
             former_signers.remove_replaced_user(session, act, old, row)
-            sent = sa.select(SignatureLink.sent_at).join(SignatureRequest)
-            clear_initial_contact(
-                session, old.member_id, old.email, sent.where(SignatureRequest.email_key == old.email_key)
-            )
-            revoke_outdated_invitations(session, act, old.member_id)
 
 
 def _hand_over(

@@ -13,6 +13,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.dto import SeatView
 from portal.members.member_merge import list_company_ids
+from portal.members.people.appointments import clear_appointee
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.former_signers import filter_own_requests
 from portal.signoffs.requests.models import SignatureRequest, is_only_for_works
@@ -26,6 +27,7 @@ def revoke_user_requests(session: Session, act: Actor, seat: SeatView) -> None:
     """
     if seat.member_id is None:
         return
+    clear_appointee(session, seat.member_id, seat.email)
     remaining = [address_key(user.email) for user in members.list_active_seats(session, seat.member_id)]
     query = sa.select(SignatureRequest).where(
         SignatureRequest.member_id.in_(list_company_ids(session, seat.member_id)),
@@ -40,4 +42,4 @@ def revoke_user_requests(session: Session, act: Actor, seat: SeatView) -> None:
         is_signer = any(not row.for_works for row in own)
         for row in current:
             if row in own or (is_signer and is_only_for_works(row)):
-                dispatch.revoke(session, act, row)
+                dispatch.dismiss(session, act, row)

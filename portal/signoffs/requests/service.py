@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -24,6 +24,8 @@ from portal.identity import rate_limits
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members.invitations import signers
+from portal.members.member_merge import get_company_id, map_merged_ids
+from portal.members.people.appointments import dismiss_signer
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry, Round, is_supporter_id
 from portal.signoffs.requests import accounts, case, copies, dispatch, links, tokens
@@ -93,6 +95,7 @@ def request_signature(
     about: str | None = None,
     letter_id: str | None = None,
     keep_copied: bool = False,
+    future_letters: bool | None = None,
 ) -> SignatureRequestView:
     """Make a person the member's signer in a letter's case, and end the earlier one's links and sessions.
 
@@ -100,16 +103,27 @@ def request_signature(
     current signer while the stage is open. At Strict assurance, a person who is not yet a signatory is also
     invited as one, which needs the permission and step-up of any invitation. *about* is the binding of that
     step-up if one proof covers several signers. With *keep_copied*, the earlier signer stays copied.
+    Unless *future_letters* is false, a new signer also becomes the company's.
 
     Raises `ValidationError` for an invalid name or address, and `Conflict` if a signer acts too late.
     """
     stage = _lock_member(session, act, round_id, letter_id, member_id)
     invitee = signers.Invitee(member_id, name, email, language or "", title)
     earlier = session.scalars(dispatch.select_in_case(session, stage.campaign_id, member_id)).all()
-    row = dispatch.replace_request(session, act, invitee, Mailing(stage, message, about))
+    mailing = Mailing(
+        stage, message, about, appoint=choose_appointed(member_id, future_letters=future_letters)
+    )
+    row = dispatch.replace_request(session, act, invitee, mailing)
     if keep_copied:
         copies.keep_copied(session, act, earlier, row)
     return _to_views(session, [row])[member_id]
+
+
+def choose_appointed(member_id: str, *, future_letters: bool | None) -> Collection[str] | None:
+    """Return the *appoint* argument that stands for one member's choice."""
+    if future_letters is None:
+        return None
+    return [member_id] if future_letters else []
 
 
 def request_signatures(
@@ -121,11 +135,13 @@ def request_signatures(
     message: str = "",
     about: str | None = None,
     copy_colleagues: bool | None = None,
+    appoint: Collection[str] | None = None,
 ) -> None:
     """Ask one person per member to sign in an open round. Staff only.
 
     Someone who was asked at an earlier stage of the letter keeps their links, sessions and job title. Anyone
     else replaces the member's signer, as in `request_signature`. See `send_copies` for *copy_colleagues*.
+    *appoint* holds the ids of the members whose new signer also signs future letters. None means all.
     """
     require_permission(act, Permission.round_remind)
     _lock_campaign(session, round_id, None)
@@ -135,7 +151,8 @@ def request_signatures(
     roll = session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id))
     if not {invitee.member_id for invitee in invitees} <= set(roll):
         raise NotFound
-    _send(session, act, invitees, Mailing(stage, message, about), copy_colleagues=copy_colleagues)
+    mailing = Mailing(stage, message, about, appoint=appoint)
+    _send(session, act, invitees, mailing, copy_colleagues=copy_colleagues)
 
 
 def request_comments(
@@ -147,6 +164,7 @@ def request_comments(
     message: str = "",
     due: datetime | None = None,
     copy_colleagues: bool | None = None,
+    appoint: Collection[str] | None = None,
 ) -> None:
     """Like `request_signatures`, for comments on the latest revision by members invited to its campaign.
 
@@ -157,7 +175,8 @@ def request_comments(
     stage = build_draft_stage(session, drafting.lock_letter(session, letter_id))
     if not stage.takes_comments:
         raise Conflict(msg("This letter has already been sent for signature."))
-    _send(session, act, invitees, Mailing(stage, message, comments_due=due), copy_colleagues=copy_colleagues)
+    mailing = Mailing(stage, message, comments_due=due, appoint=appoint)
+    _send(session, act, invitees, mailing, copy_colleagues=copy_colleagues)
 
 
 def _send(
@@ -229,7 +248,7 @@ def revoke_request(session: Session, act: Actor, *, round_id: str, member_id: st
     _lock_campaign(session, round_id, None)
     stage = _lock_stage(session, round_id, None, member_id)
     for row in dispatch.lock_case(session, act, stage.campaign_id, [member_id])[member_id]:
-        dispatch.revoke(session, act, row)
+        dispatch.dismiss(session, act, row)
 
 
 def revoke_signer_requests(session: Session, act: Actor, *, letter_id: str, signoff: SignoffView) -> None:
@@ -244,7 +263,8 @@ def revoke_signer_requests(session: Session, act: Actor, *, letter_id: str, sign
     for row in dispatch.lock_case(session, act, campaign_id, [signoff.member_id])[signoff.member_id]:
         is_passed_on = not row.sent_by_staff and (row.sent_by == person_id or row.sent_at > signoff.at)
         if is_passed_on or row.email_key == address_key(email):
-            dispatch.revoke(session, act, row)
+            dispatch.dismiss(session, act, row)
+    dismiss_signer(session, get_company_id(session, signoff.member_id), email)
 
 
 def list_revoked_signers(session: Session, round_id: str) -> frozenset[str]:
@@ -318,6 +338,16 @@ def get_latest_signers(
     if campaign_id is not None:
         query = query.where(is_for_case(campaigns.get_campaign(session, act, campaign_id).id))
     return _to_views(session, session.scalars(query))
+
+
+def get_case_signers(session: Session, campaign_id: str) -> dict[str, SignatureRequestView]:
+    """Return the holder of each company's current request in the case. The caller checks permissions.
+
+    A merged record's signer stands for the surviving one, unless that has its own.
+    """
+    query = _select_current(for_works=False).where(_IS_FOR_MEMBER, is_for_case(campaign_id))
+    views, merged = _to_views(session, session.scalars(query)), map_merged_ids(session)
+    return {merged[key]: view for key, view in views.items() if key in merged} | views
 
 
 def needs_step_up(session: Session, campaign_id: str) -> bool:

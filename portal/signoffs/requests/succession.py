@@ -50,6 +50,7 @@ def replace_signers(
     email: str,
     about: str,
     keep_copied: bool = False,
+    future_letters: bool | None = None,
 ) -> service.SignatureRequestView:
     """Call `request_signature` in each case, keeping its language and message. Return the last request.
 
@@ -72,5 +73,6 @@ def replace_signers(
             ),
             about=about,
             keep_copied=keep_copied,
+            future_letters=future_letters,
         )
     return request

@@ -12,6 +12,8 @@ from portal.core.assurance import Assurance
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.members.member_merge import get_company_id
+from portal.members.people.signers import find_company_signer
 from portal.signoffs.answers import participation
 from portal.signoffs.forms.links import ColleagueForm
 from portal.signoffs.requests import service as requests
@@ -50,7 +52,10 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         current = db.read(requests.list_letter_requests, act, letter_id=stage.letter_id).get(member_id)
         colleague = form.get_colleague(people)
         hand_over = partial(
-            requests.request_signature, title=colleague.title, keep_copied=form.keep_copied.data
+            requests.request_signature,
+            title=colleague.title,
+            keep_copied=form.keep_copied.data,
+            future_letters=form.get_future_choice(),
         )
         with form.catch_errors(PortalError, inline=False):
             new_request = db.run(
@@ -79,6 +84,7 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         problems=form.problems,
         for_works=for_works,
         sent=new_request,
+        usual=db.fetch(find_company_signer, db.fetch(get_company_id, member_id)),
         has_people=bool(people),
     )
     return page, form.status_code

@@ -18,8 +18,11 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.members.authority_rules import is_same_person_name
+from portal.members.invitations.signers import is_supporter
 from portal.members.member_merge import get_company_id
-from portal.members.people.colleagues import get_person_entry_id
+from portal.members.people.colleagues import get_person_entry_id, list_colleagues
+from portal.members.people.signers import find_company_signer
+from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.requests import holders, overview, succession
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds import reminders
@@ -32,7 +35,7 @@ from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_message, flash_problem
 
 
-class SignerForm(StepUpForm):
+class SignerForm(FutureLettersForm, StepUpForm):
     """The person who should sign. At Strict this invites them, which needs step-up authentication."""
 
     permission = Permission.invitation_send
@@ -68,7 +71,14 @@ def request_signer(
     signer = db.read(overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id)
     others = db.read(succession.find_other_cases, act, signer=signer)
     form.cases.choices = [(key, describe_case(other.stage, act.language)) for key, other in others.items()]
+    company_id = db.fetch(get_company_id, member_id)
+    usual, key = (
+        db.fetch(find_company_signer, company_id),
+        address_key(signer.request.email if signer.request else ""),
+    )
+    colleagues = db.fetch(list_colleagues, [company_id]).get(company_id, ())
     if not form.is_submitted():
+        form.future_letters.data = usual is not None and address_key(usual.email) == key
         form.cases.data = list(others)
     uses: list[LazyMessage] = []
     if is_valid := form.validate_on_submit():
@@ -89,6 +99,7 @@ def request_signer(
                 email=form.email.data,
                 about=form.about,
                 keep_copied=form.keep_copied.data,
+                future_letters=form.get_future_choice(),
             )
             for message in uses:
                 flash_message(message)
@@ -100,6 +111,9 @@ def request_signer(
         form=form,
         problems=form.problems,
         uses=uses,
+        usual=usual,
+        is_supporter=db.fetch(is_supporter, company_id),
+        is_colleague=any(address_key(person.email) == key for person in colleagues),
         correction=correction,
         back=back,
         needs_step_up=any(view.needs_step_up for view in (signer, *others.values())),

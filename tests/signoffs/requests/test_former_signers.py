@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from portal import db
+from portal._deprecated.inferred_signers import get_current_signers
 from portal.campaigns.service import answer_invitation
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden
@@ -19,7 +20,6 @@ from portal.members.seats.authority import withdraw_authority
 from portal.signoffs.answers.reservations import lift_reservation
 from portal.signoffs.corrections.objections import object_to_amendments
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.history import get_current_signers
 from portal.signoffs.requests.recipients import list_round_recipients
 from tests.letters.register.issued import issue_open_vote
 from tests.signoffs.requests.helpers import (

@@ -1,0 +1,57 @@
+"""What Review says about the people who would get a letter. The caller checks permissions."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sqlalchemy.orm import Session
+
+from portal.identity.people.email_addresses import address_key
+from portal.members.people.appointments import map_former_signers
+from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.signers import get_company_signers
+from portal.sending.matching import Match
+from portal.sending.review import Review
+from portal.signoffs.requests.history import list_ended_in_case
+from portal.signoffs.requests.service import get_case_signers
+
+
+@dataclass(frozen=True)
+class _TypedSigner:
+    """Someone other than the company's ``usual`` signer. ``is_former`` means that staff had replaced them."""
+
+    match: Match
+    usual: CompanyPerson | None
+    is_former: bool
+
+
+def list_typed_exceptions(session: Session, review: Review) -> list[_TypedSigner]:
+    """Return the members' listed signers who sign neither for the company nor in this case yet."""
+    matches = {match.key: match for match in review.new_signers if match.member}
+    usual, former = get_company_signers(session, [*matches]), map_former_signers(session)
+    in_case = get_case_signers(session, review.letter.campaign_id)
+    exceptions = []
+    for member_id, match in matches.items():
+        key = address_key(match.signer.email)
+        if key not in {
+            address_key(one.email) for one in (usual.get(member_id), in_case.get(member_id)) if one
+        }:
+            exceptions.append(_TypedSigner(match, usual.get(member_id), (member_id, key) in former))
+    return exceptions
+
+
+def list_copied_names(session: Session, review: Review) -> dict[str, list[str]]:
+    """Return the names of the colleagues who would be copied, by member id."""
+    campaign_id = review.letter.campaign_id
+    excluded = {
+        *((match.key, address_key(match.signer.email)) for match in review.matches),
+        *((key, address_key(one.email)) for key, one in get_case_signers(session, campaign_id).items()),
+        *list_ended_in_case(session, campaign_id),
+    }
+    colleagues = list_colleagues(session, [match.key for match in review.matches if match.member])
+    names: dict[str, list[str]] = {}
+    for member_id, people in colleagues.items():
+        for person in people:
+            if (member_id, address_key(person.email)) not in excluded:
+                names.setdefault(member_id, []).append(person.name or person.email)
+    return names
