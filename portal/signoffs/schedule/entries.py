@@ -28,10 +28,9 @@ from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.schedule import snapshots
-from portal.signoffs.schedule.returned_lists import list_inclusions
+from portal.signoffs.schedule.returned_lists import list_inclusions, list_optional_ids
 from portal.signoffs.sign_on.entries import restrict_entries
 from portal.works.service import ScheduleRow, list_removed_numbers, load_submission_rows
-from portal.works.submissions.latest import list_returned_submission_ids
 
 _DIGEST_LENGTH: Final = 24
 _MAX_DIFFERENCES: Final = 50
@@ -70,7 +69,7 @@ class ReturnedList:
 def list_returned(session: Session, view: RoundView, at: datetime) -> list[ReturnedList]:
     """Return the signatories' returned lists, with the works that their companies have not removed."""
     signed = snapshots.get_signed_submissions(get_signatures(session, view, at).values())
-    returned_ids = list_returned_submission_ids(session, tuple(sorted(signed.values())))
+    returned_ids = list_optional_ids(session, view.id, signed.values())
     if not returned_ids:
         return []
     lines, inclusions, lists = _get_lines(session, view), list_inclusions(session, view.id), []

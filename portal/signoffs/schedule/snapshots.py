@@ -17,7 +17,7 @@ from portal import db
 from portal.core.layouts import prints_lists_as_signed
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import Round, RoundSnapshot, RoundState, SnapshotEvent
-from portal.signoffs.schedule.returned_lists import find_omissions
+from portal.signoffs.schedule.returned_lists import find_omissions, keeps_returned_lists
 from portal.works import service as works
 
 
@@ -59,6 +59,7 @@ def save_snapshot(
         "approvals": {signoff.member_id: signoff.submission_id for signoff in approvals},
         # A round whose first snapshot is of another event was closed by an earlier release.
         "basis": replace(basis, keeps_title_matches=event is SnapshotEvent.closed).as_json(),
+        "keeps_returned_lists": keeps_returned_lists(session, round_id),
     }
     session.add(RoundSnapshot(round_id=round_id, event=event, content=content))
     session.flush()

@@ -13,8 +13,9 @@ from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.issuance.snapshot import build_round_record
 from portal.signoffs import jobs
 from portal.signoffs import service as signoffs
+from portal.signoffs.models import RoundSnapshot
 from portal.signoffs.rounds.freezing import preview_issuance
-from portal.signoffs.schedule.entries import _describe_work
+from portal.signoffs.schedule.entries import _describe_work, list_returned
 from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
 from portal.works.lists.service import reopen_list
@@ -338,10 +339,10 @@ def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_iss
     db.run(signoffs.freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest=shown)
 
 
-def carry_with_returned_list(scenario):
+def carry_with_returned_list(scenario, **terms):
     submit(scenario, 0, OLD)
     submit(scenario, 1, NEW)
-    scenario.open()
+    scenario.open(**terms)
     scenario.carry()
     submission = scenario.submissions[scenario.member_ids[0]]
     scope = {"campaign_id": scenario.campaign_id, "member_id": submission.member_id}
@@ -372,6 +373,26 @@ def test_returned_list_is_included_only_by_the_officers_choice(site, scenario, s
     assert client.post(f"{path}/countersign", data=form).status_code == 303
     assert (OLD.title in schedule()) == includes
     assert ("An officer chose to include it." in client.get(path).text) == includes
+
+
+@pytest.mark.parametrize(("release", "is_kept"), [("0.1", True), ("0.5", True), ("0.6", False)])
+def test_returned_list_stays_as_the_first_officer_saw_it(scenario, schedule, monkeypatch, release, is_kept):
+    def init_old_snapshot(row, *, content, **key):
+        del content["keeps_returned_lists"], content["basis"]["is_as_signed"]
+        if release == "0.6":
+            content["basis"]["is_as_signed"] = False  # The letter was sent in an earlier layout.
+        init_snapshot(row, content=content, **key)
+
+    init_snapshot = RoundSnapshot.__init__
+    carry_with_returned_list(scenario, officers_needed=2)
+    with monkeypatch.context() as patch:
+        patch.setattr(RoundSnapshot, "__init__", init_old_snapshot)
+        if release == "0.1":
+            patch.setattr("portal.signoffs.countersign.take_snapshot", lambda *_: None)
+        scenario.countersign(0)
+    assert bool(db.fetch(list_returned, scenario.round, scenario.staff.at)) != is_kept
+    scenario.countersign(1)
+    assert (OLD.title in schedule()) == is_kept
 
 
 @pytest.mark.integration
