@@ -18,6 +18,7 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
 from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.invitations import signers
@@ -29,7 +30,13 @@ from portal.signoffs.models import RollEntry
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import case, tokens
 from portal.signoffs.requests.dto import LinkView
-from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_only_for_works
+from portal.signoffs.requests.models import (
+    CASE_ID,
+    IS_CURRENT,
+    SignatureLink,
+    SignatureRequest,
+    is_only_for_works,
+)
 from portal.signoffs.requests.recipients import RequestedSigner, list_letter_signers
 from portal.signoffs.requests.stage import Stage, awaits_answer, get_request_stage
 from portal.signoffs.rounds.frame import list_issuer_ids, list_parts_changed_earlier
@@ -276,7 +283,36 @@ def get_stage_names(session: Session, stage: Stage, member_id: str) -> dict[str,
 
 def get_sender_name(session: Session, row: SignatureRequest) -> str:
     """Return the name of the person who sent the request, or an empty string for the system."""
-    return identity.get_people(session, [row.sent_by])[row.sent_by].name if row.sent_by else ""
+    return get_sender_names(session, [row])[row.id]
+
+
+def get_sender_names(session: Session, rows: Collection[SignatureRequest]) -> dict[str, str]:
+    """Return `get_sender_name` by request id.
+
+    A signer is named as on their own request in the case, or else by their address, because several people
+    may share an address and so its account. Staff, and users who had no request, have their account's name.
+    """
+    people = identity.get_people(session, {row.sent_by for row in rows if row.sent_by})
+    names = {row.id: people[row.sent_by].name if row.sent_by else "" for row in rows}
+    sender_keys = {
+        row.id: address_key(people[row.sent_by].email)
+        for row in rows
+        if row.sent_by and not row.sent_by_staff
+    }
+    if not sender_keys:
+        return names
+    query = sa.select(SignatureRequest, CASE_ID).where(
+        SignatureRequest.id.in_(sender_keys) | SignatureRequest.email_key.in_(set(sender_keys.values()))
+    )
+    merged = map_merged_ids(session)
+    signer_names: dict[tuple[str, str, str], str] = {}
+    for row, case_id in session.execute(query.order_by(SignatureRequest.id)):
+        company_id = merged.get(row.member_id, row.member_id)
+        if row.id in sender_keys:
+            names[row.id] = signer_names.get((company_id, case_id, sender_keys[row.id]), names[row.id])
+        if not row.for_works:
+            signer_names[company_id, case_id, row.email_key] = row.name or row.email
+    return names
 
 
 def create_link(session: Session, act: Actor, row: SignatureRequest) -> tuple[str, str]:
@@ -309,7 +345,7 @@ def queue_request_emails(
     if not rows:
         return
     member_names = members.member_names(session, [row.member_id for row in rows])
-    senders = identity.get_people(session, {row.sent_by for row in rows if row.sent_by})
+    sender_names = get_sender_names(session, rows)
     signer_names = _name_signers(session, stage, rows)
     shared_context, messages = _describe_stage(session, stage, purpose), []
     for row, (link_id, path) in zip(rows, _create_links(session, act, rows), strict=True):
@@ -320,7 +356,7 @@ def queue_request_emails(
             **shared_context,
             "deadline": format_evidence_time(deadline) if deadline else "",
             "message": row.message,
-            "sender": senders[row.sent_by].name if row.sent_by else "",
+            "sender": sender_names[row.id],
             "for_works": is_only_for_works(row),
             "signer": signer_names.get(row.member_id, ""),
             "needs_sign_in": row.id in signing_in,
