@@ -31,6 +31,7 @@ RECEIPT_KINDS = {
     "0b8a28bf": ("approve", "abstain", "supporter"),
     "eaa2cad4": ("approve", "unnamed", "supporter"),
     "31af2408": ("approve", "unnamed", "supporter"),
+    "89b999c1": ("approve", "unnamed", "supporter"),
 }
 
 
@@ -66,7 +67,7 @@ def test_every_release_has_a_baseline_with_receipts():
     assert (
         {path.name for path in BASELINES}
         == set(RECEIPT_KINDS)
-        >= {"cbf6230", "8d64eb5a", "0b8a28bf", "eaa2cad4", "31af2408"}
+        >= {"cbf6230", "8d64eb5a", "0b8a28bf", "eaa2cad4", "31af2408", "89b999c1"}
     )
 
 

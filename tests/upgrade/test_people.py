@@ -1,0 +1,31 @@
+"""The signers and colleagues that release 0.6 stored keep their meaning after an upgrade."""
+
+import pytest
+from portal.members.people.signers import get_company_signers
+
+from portal import db
+from tests.upgrade.client import Browser
+from tests.upgrade.conftest import approve
+
+pytestmark = [pytest.mark.integration, pytest.mark.parametrize("baseline", ["89b999c1"], indirect=True)]
+
+
+def test_each_company_keeps_the_signer_that_its_page_showed(upgraded_app, baseline):
+    signers = db.fetch(get_company_signers, None)
+    found = {key: {"name": person.name, "email": person.email} for key, person in signers.items()}
+    assert found == baseline.manifest["company_signers"]
+
+
+def test_ended_links_stay_ended_and_copies_stay_copies(upgraded_app, baseline):
+    links, client = baseline.manifest["links"], upgraded_app.test_client()
+    live = {key for key, link in links.items() if client.get(link, follow_redirects=True).status_code == 200}
+    assert live == {"handed_over", "president", "unchanged", "colleague", "typed"}
+    assert "Its signer is Eve Moss" in Browser(upgraded_app).open_page(links["colleague"]).text
+    assert "Its signer is Ines Vale" in Browser(upgraded_app).open_page(links["handed_over"]).text
+
+
+def test_person_who_took_over_signs_after_upgrade(upgraded_app, baseline, api, read_email):
+    manifest = baseline.manifest
+    approve(upgraded_app, manifest["links"]["president"], manifest["signers"]["president"], read_email)
+    answers = api.read_resource(f"/rounds/{manifest['copied_round']}/signoffs")
+    assert manifest["companies"]["handed_over"] in {answer["member_id"] for answer in answers}
