@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.sending.service import Signer
 from portal.signoffs.models import Signoff
+from portal.signoffs.receipts.labels import describe_receipt_authority
 from portal.signoffs.requests import service as requests
 from tests.sending.link_visitor import Visitor, letter, read_mail
 
@@ -29,7 +30,8 @@ def test_hand_over_from_an_unnamed_mailbox_names_its_address(app, letter):
     president = Visitor(app, PRESIDENT)
     assert f"Requested by {MAILBOX}" in president.sign().text
     document = db.fetch(lambda session: session.scalar(sa.select(Signoff.act)))
-    assert document["evidence"]["authority"]["signature_request"]["sent_by"] == MAILBOX
+    lines = describe_receipt_authority({"act": document}, "en")  # The certificate prints these too.
+    assert any(str(label) == "Requested by" and value.startswith(MAILBOX) for label, value in lines)
 
 
 @pytest.mark.parametrize("successor", [PRESIDENT, MAILBOX])
