@@ -2,6 +2,8 @@
 
 import base64
 
+import pytest
+
 DIFFERENCE = "/api/v1/registry/difference"
 TABLE = "Roster,,\nName,Country,Notes\nWren Books,Albion,Kestrel Films\n"
 FILE = {"name": "roster.csv", "content": base64.b64encode(TABLE.encode()).decode()}
@@ -29,3 +31,62 @@ def test_member_import_api_reports_warnings_and_applies_options(api):
         {"encoding": "rot13"},
     ):
         assert api.post(DIFFERENCE, json={"file": FILE, "options": invalid}).status_code == 422
+
+
+def as_body(text, **options):
+    return {
+        "file": {"name": "members.csv", "content": base64.b64encode(text.encode()).decode()},
+        "options": options,
+    }
+
+
+def sync(api, text, **options):
+    """Preview and import a sheet, and return the preview."""
+    body = as_body(text, **options)
+    preview = api.post(DIFFERENCE, json=body).json
+    assert api.post("/api/v1/registry/import", json=body | {"digest": preview["digest"]}).status_code == 200
+    return preview
+
+
+def list_outcomes(preview):
+    return [line["outcome"] for line in preview["lines"]]
+
+
+def test_id_column_is_the_code_even_if_it_counts_from_one(api):
+    sync(api, "ID,Company\n1,Otter Ltd\n2,Wren Ltd\n3,Lark Ltd")
+    preview = sync(api, "ID,Company\n1,Otter Ltd\n2,Kite Ltd\n3,Lark Limited")
+    assert list_outcomes(preview) == ["same", "changed", "changed"]
+
+
+@pytest.mark.parametrize("heading", ["ID", "Code"])
+@pytest.mark.parametrize("stored", [["slug", None, "name_en"], [None, "slug", "name_en"]])
+def test_column_with_the_stored_codes_is_the_code(api, heading, stored):
+    head = f"{heading},Membership No,Company\n"
+    sync(api, f"{head}1,2,Otter Ltd\n2,1,Wren Ltd", columns=stored)
+    preview = sync(api, f"{head}1,2,Otter Ltd\n2,1,Kite Ltd")
+    assert list_outcomes(preview) == ["same", "changed"]
+    assert not (stored[0] and preview["report"]["notices"])
+
+
+def test_sheet_without_a_known_name_uses_the_column_that_resembles_the_codes(api):
+    sync(api, "ID,Company\n1,Otter Ltd")
+    assert list_outcomes(sync(api, "ID,Membership No,Company\n1,7001,Kite Ltd")) == ["changed"]
+
+
+@pytest.mark.parametrize("heading", ["ID", "Membership No"])
+def test_formerly_ignored_column_does_not_hide_members_with_other_codes(api, heading):
+    sync(api, "Code,Company\not,Otter Ltd")
+    assert list_outcomes(sync(api, f"{heading},Company\n1,Otter Ltd")) == ["same"]
+
+
+@pytest.mark.parametrize("rows", ["9,Otter Limited,", "1,Kite Ltd,鳶\n9,Kite Ltd,凧"])
+def test_import_gives_no_member_the_name_of_another(api, rows):
+    sync(api, "Code,Company\n1,Otter Ltd")
+    response = api.post(DIFFERENCE, json=as_body(f"Code,name_en,name_ja\n{rows}"))
+    assert (response.status_code, "line 2, column name_en" in response.text) == (422, True)
+
+
+def test_preview_lists_the_colleagues_that_a_cc_column_adds(api):
+    sync(api, "Company,Email\nOtter Ltd,ida@otter.example")
+    (line,) = sync(api, "Company,Email,CC\nOtter Ltd,ida@otter.example,Bo Li <bo@otter.example>")["lines"]
+    assert line["changes"] == [{"column": "copied", "before": "", "after": "bo@otter.example, Bo Li"}]

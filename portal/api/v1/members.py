@@ -1,7 +1,7 @@
 """API operations on the member registry, registry imports, seats and invitations."""
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
+from dataclasses import astuple, replace
 from datetime import date, datetime
 from typing import Annotated, Literal
 
@@ -30,6 +30,7 @@ from portal.core.i18n.messages import msg
 from portal.members import service as members
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
 from portal.members.people.service import replace_colleagues
+from portal.members.registry import importer
 from portal.members.registry.membership import set_has_left
 
 api = OperationGroup("members", msg("Members and users"))
@@ -77,7 +78,11 @@ class MemberEntry(RequestModel):
         ShortText | None, Field(description="The suggested signer for new letters. Unchanged if omitted.")
     ] = None
     contact_title: Annotated[
-        ShortText | None, Field(description="The contact's job title. Unchanged if omitted.")
+        ShortText | None,
+        Field(
+            description="The contact's job title. If omitted, it is unchanged, or cleared if both the "
+            "contact's name and address change."
+        ),
     ] = None
     colleagues: Annotated[
         list[ColleagueEntry] | None,
@@ -151,7 +156,7 @@ class RegistryImport(RegistryFile):
 class Change(ResponseModel):
     """A cell whose value in the file differs from the registry."""
 
-    column: str
+    column: Annotated[str, Field(description="The field. `copied` lists the colleagues, one on each line.")]
     before: str
     after: str
 
@@ -269,6 +274,21 @@ def _plan_import(session: Session, act: Actor, body: RegistryFile) -> members.Im
     return members.plan_import(session, act, data=body.file.read(), choices=choices)
 
 
+def _serialize_line(
+    line: importer.ImportLine, colleagues: Mapping[str, Sequence[CompanyPerson]]
+) -> ImportLine:
+    changes = [Change.of(change) for change in line.changes]
+    if line.colleagues:
+        before, after = (
+            "\n".join(", ".join(filter(None, astuple(person))) for person in people)
+            for people in (colleagues.get(line.member.id, ()) if line.member else (), line.colleagues)
+        )
+        changes.append(Change(column="copied", before=before, after=after))
+    return ImportLine.of(
+        line, names=line.row.names, member_id=line.member and line.member.id, changes=changes
+    )
+
+
 def _list_seat_models(session: Session, act: Actor, member_id: str | None) -> list[Seat]:
     return [
         Seat.of(seat, roles=sorted(seat.roles))
@@ -334,13 +354,10 @@ def compare_registry(session: Session, act: Actor, body: RegistryFile) -> Differ
     plan = _plan_import(session, act, body)
     if plan.problems:
         raise ValidationError(plan.problems)
-    lines = [
-        ImportLine.of(item, names=item.row.names, member_id=item.member and item.member.id)
-        for item in plan.lines
-    ]
+    colleagues = list_colleagues(session)
     return Difference.of(
         plan,
-        lines=lines,
+        lines=[_serialize_line(line, colleagues) for line in plan.lines],
         absent=[item.id for item in plan.absent],
         report=serialize_report(plan.report, act.language),
     )

@@ -92,6 +92,11 @@ _MEMBER_NUMBER_HEADINGS: Final = tuple(
 )
 """The matcher reads "#" as "no"."""
 
+LATER_CODE_HEADINGS: Final = frozenset({*_MEMBER_NUMBER_HEADINGS, "account no"}).difference(
+    ("member code", "member id", "member number", "member no", "membership number")
+)
+"""The headings for a code that version 0.5 ignored."""
+
 # fmt: off
 _FIELDS: Final = (
     TableField(

@@ -7,6 +7,7 @@ Neither does an invalid cell or a placeholder replace a stored value.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import astuple, dataclass, field, replace
 
@@ -18,6 +19,7 @@ from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
+from portal.lib.company_names import get_legal_key
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
@@ -26,6 +28,7 @@ from portal.members.people.service import replace_colleagues
 from portal.members.registry import service as registry
 from portal.members.registry import spreadsheet
 from portal.members.registry.cells import clean_cell
+from portal.members.registry.code_column import CodeChooser
 from portal.members.registry.columns import MEMBERS_SCHEMA
 from portal.members.registry.companies import IDENTIFIERS, SheetCompany, list_differing_identifiers
 from portal.members.registry.export import get_member_cells
@@ -96,13 +99,27 @@ def plan_import(
 class Comparison:
     """A parsed members table, and indexes of the registry to compare it with."""
 
-    def __init__(self, session: Session, act: Actor, data: bytes | str, choices: ImportChoices) -> None:
+    def __init__(
+        self,
+        session: Session,
+        act: Actor,
+        data: bytes | str,
+        choices: ImportChoices,
+        *,
+        guess_row_numbers: bool = False,
+    ) -> None:
         require_permission(act, Permission.member_import)
         saved = get_saved_columns(session, MEMBERS_SCHEMA.name)
-        self.parsed = spreadsheet.read_members_csv(data, replace(choices, saved_columns=saved))
         self.members = registry.list_members(session, act, with_left=True)
         self.colleagues = list_colleagues(session)
         self.index = NameIndex(self.members)
+        self.codes = CodeChooser(self.members, self.index, guess_row_numbers=guess_row_numbers)
+        self.parsed = spreadsheet.read_members_csv(
+            data, replace(choices, saved_columns=saved), codes=self.codes
+        )
+        self._name_counts = Counter(
+            key for row in self.parsed.rows for key in set(map(get_legal_key, row.names.values())) if key
+        )
         self._country = registry.get_default_country(session)
         self._by_identifier = {
             (key, clean_cell(key, value)): member
@@ -162,15 +179,17 @@ class Comparison:
         return company.row if "country" in company.specified else replace(company.row, country=self._country)
 
     def find_errors(self, line: ImportLine) -> Iterator[FieldError]:
-        """Yield the errors that appear only when an updated member is compared with the others."""
+        """Yield the errors that appear only when a new or updated member is compared with the others."""
         member, place = line.member, f"line {line.line}, column"
-        if not (member and line.changes):
+        if member and not line.changes:
             return
-        for problem in get_member_row_errors(line.row, require_reading=False):
+        for problem in get_member_row_errors(line.row, require_reading=False) if member else ():
             yield FieldError(f"{place} {problem.where}", problem.sentence)
         taken = {key: getattr(line.row, key) for key in self.find_taken(line.row, member)}
         for language, name in line.row.names.items():
-            if not has_name(member, name) and self.find_holders(name):
+            if member and has_name(member, name):
+                continue
+            if self.find_holders(name) or (member and self._name_counts[get_legal_key(name)] > 1):
                 taken[f"name_{language}"] = name
         for key, value in taken.items():
             yield FieldError(f"{place} {key}", msg("“%(value)s” belongs to another member.", value=value))

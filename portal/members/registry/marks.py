@@ -71,7 +71,7 @@ class MembersMatcher(HeadingMatcher):
     def match_columns(
         self, headings: Sequence[str], above: Sequence[str], samples: Sequence[Sequence[str]]
     ) -> list[list[HeadingMatch]]:
-        """Find the marks, and leave out empty columns, row numbers and Yes/No under a name's heading."""
+        """Find the marks, and leave out empty columns and Yes/No under a name's heading."""
         columns = super().match_columns(headings, above, samples)
         for position, (heading, values) in enumerate(zip(headings, samples, strict=True)):
             matches = columns[position]
@@ -115,8 +115,4 @@ def _detect_field(heading: str, values: Sequence[str], matches: Sequence[Heading
 
 
 def _is_ruled_out(match: HeadingMatch, values: Sequence[str]) -> bool:
-    if match.key == "slug" and match.exactness is Exactness.weak:  # "ID" and 番号 often only count the rows.
-        return all(text.isdecimal() and len(text) < 6 for text in values) and min(map(int, values)) <= len(
-            values
-        )
     return "name" in match.key and any(map(str.isalpha, values)) and all(map(YES_OR_NO.fullmatch, values))

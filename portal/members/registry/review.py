@@ -28,7 +28,7 @@ from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry import service as registry
 from portal.members.registry.companies import CONTACT_FIELDS, SheetCompany, list_differing_identifiers
 from portal.members.registry.export import get_member_cells
-from portal.members.registry.importer import Comparison, ImportLine, is_renamed, plan_line
+from portal.members.registry.importer import Comparison, ImportLine, is_renamed, plan_import, plan_line
 from portal.members.registry.marks import looks_current
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.name_index import has_name
@@ -80,7 +80,7 @@ class CompanyReview:
 
 @dataclass(frozen=True)
 class ImportReview:
-    """The preview. ``plan_digest`` confirms it without decisions. ``statuses`` says which are current."""
+    """The preview. ``plan_digest`` confirms a program's import. ``statuses`` says which are current."""
 
     plan_digest: str
     report: ImportReport
@@ -117,7 +117,7 @@ def review_import(
     session: Session, act: Actor, *, data: bytes | str, choices: ImportChoices, decisions: Decisions
 ) -> ImportReview:
     """Read a members table and propose what to do with each company and person. Read-only."""
-    comparison = Comparison(session, act, data, choices)
+    comparison = Comparison(session, act, data, choices, guess_row_numbers=True)
     reviewer = _Reviewer(session, comparison, decisions)
     companies = tuple(map(reviewer.review, comparison.parsed.companies))
     absent = tuple(one for one in comparison.members if one.id not in reviewer.lines and not one.left_at)
@@ -135,7 +135,9 @@ def review_import(
         if entry.role.value == "remove"
     ]
     return ImportReview(
-        plan.digest,
+        (
+            plan_import(session, act, data=data, choices=choices) if comparison.codes.is_doubtful else plan
+        ).digest,
         report,
         companies,
         absent,

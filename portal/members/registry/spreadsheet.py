@@ -24,6 +24,7 @@ from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import CellIssue, ImportReport, SkippedRow
 from portal.lib.tables.values.text import is_ditto, is_error_value, is_placeholder
 from portal.members.registry import cells
+from portal.members.registry.code_column import CodeChooser
 from portal.members.registry.columns import (
     ENGLISH_NAME_HEADINGS,
     JAPANESE_NAME_HEADINGS,
@@ -64,19 +65,22 @@ class ParsedMembersFile:
     """For each row, all the people and statuses that the file gives for its company."""
 
 
-def read_members_csv(data: bytes | str, choices: ImportChoices | None = None) -> ParsedMembersFile:
+def read_members_csv(
+    data: bytes | str, choices: ImportChoices | None = None, *, codes: CodeChooser | None = None
+) -> ParsedMembersFile:
     """Parse a members table of up to 10,000 rows, pasted or in any format that the pipeline reads.
 
     Each error names the file's own line number and header. A row with an invalid name or weight, or one that
     contradicts another, is left out of ``rows``. Any other invalid cell is ignored, with a warning.
     Of several people at one company, the marked or first one is the contact. The rest are skipped.
+    Without *codes*, the headings alone decide which column is the code.
     """
     if len(data) > MAX_BYTES:
         message = msg("The file must be %(n)s MB or smaller.", n=MAX_BYTES >> 20)
         return ParsedMembersFile(problems=(FieldError("line 1", message),))
     choices = choices or ImportChoices()
     try:
-        table = read_members_table(data, choices)
+        table = read_members_table(data, choices, codes=codes)
     except ReadError as error:
         return ParsedMembersFile(problems=(FieldError(f"line {error.line or 1}", error.sentence),))
     if table.missing:
@@ -228,7 +232,9 @@ def _list_options(key: str) -> dict[str, LazyMessage]:
 _PERSON_HEADING: Final = re.compile("担当|代表者|氏名")
 
 
-def read_members_table(data: bytes | str, choices: ImportChoices) -> MappedTable:
+def read_members_table(
+    data: bytes | str, choices: ImportChoices, *, codes: CodeChooser | None = None
+) -> MappedTable:
     """Open a members table and map its columns, unless the user has mapped them. Raises `ReadError`."""
     source = open_source(data, MEMBERS_SCHEMA, choices)
     if person_first := _map_person_first(source, choices):
@@ -250,8 +256,8 @@ def read_members_table(data: bytes | str, choices: ImportChoices) -> MappedTable
         table = map_table(source, MEMBERS_SCHEMA, replace(choices, saved_columns=saved_columns))
     table = _skip_personal_columns(table, choices, contacts.report.fields if contacts else ())
     if contacts and contacts.report.header_row == table.layout.header_row:
-        return add_contact_columns(source, table, contacts, choices)
-    return table
+        table = add_contact_columns(source, table, contacts, choices)
+    return codes.choose(source, table, choices) if codes else table
 
 
 def _map_person_first(source: Table, choices: ImportChoices) -> MappedTable | None:

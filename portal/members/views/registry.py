@@ -21,6 +21,8 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.report import ImportReport
 from portal.members import service as members
 from portal.members.forms.registry import (
     ConfirmMemberImportForm,
@@ -152,15 +154,7 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
         choices, errors = previous, review.problems
         review = db.read(review_import, act, data=data, choices=choices, decisions=decisions)
     if choices.columns not in (None, previous.columns) and review.companies:
-        # Save only corrections: a vague heading that was right here must not outrank a better one later.
-        detected = db.read(members.plan_import, act, data=data, choices=replace(choices, columns=None)).report
-        corrections = {
-            position: key
-            for position, (key, default) in enumerate(zip(review.report.fields, detected.fields, strict=True))
-            if key != default
-        }
-        columns = get_chosen_columns(review.report, replace(choices, columns=corrections))
-        db.run(members.save_import_columns, act, columns=columns)
+        _save_corrections(data, choices, review.report)
     table = _encode_table(data) if review.report.fields else ""
     outcomes = Counter(company.outcome for company in review.companies)
     persons = [entry for company in review.companies for entry in company.people.entries]
@@ -186,6 +180,21 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
             review.digest
         ),
     ), 422 if errors or (review.problems and not review.companies) else 200
+
+
+def _save_corrections(data: bytes | str, choices: ImportChoices, report: ImportReport) -> None:
+    """Save only corrections: a vague heading that was right here must not outrank a better one later."""
+    act = current_actor()
+    detected = db.read(
+        review_import, act, data=data, choices=replace(choices, columns=None), decisions=Decisions()
+    ).report
+    corrections = {
+        position: key
+        for position, (key, default) in enumerate(zip(report.fields, detected.fields, strict=True))
+        if key != default
+    }
+    columns = get_chosen_columns(report, replace(choices, columns=corrections))
+    db.run(members.save_import_columns, act, columns=columns)
 
 
 def _read_decisions() -> Decisions:

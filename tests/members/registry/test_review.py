@@ -281,3 +281,12 @@ def test_membership_number_finds_a_company_with_a_new_name_and_address(heading):
     (company,) = preview(f"{heading},{HEAD}\n102,Wye Drinks Ltd,Ida Voss,ida@wye.example\n").companies
     assert company.member == list_members()["Otter Films Ltd"]
     assert (company.action.default, "update" in company.action.options) == ("out", True)
+
+
+def test_page_ignores_row_numbers_unless_they_are_the_stored_codes():
+    text = "ID,Company\n1,Birch Ltd\n2,Cedar Ltd"
+    assert preview(text).report.fields == (None, "name_en")
+    assert preview(text.replace("2", "307")).report.fields == ("slug", "name_en")
+    db.run(members.import_members, STAFF, data=text.encode(), shown=preview(text).plan_digest)
+    assert preview(text.replace("Cedar", "Elm")).companies[1].member == list_members()["Cedar Ltd"]
+    assert preview("ID,Company\n1,Birch Ltd\n2,Box Ltd\n3,Cedar Ltd").report.fields == (None, "name_en")
