@@ -4,6 +4,12 @@ import base64
 
 import pytest
 
+from portal import db
+from portal.core.permissions import Role
+from portal.members.people.colleagues import CompanyPerson
+from portal.members.people.service import choose_signer
+from tests.conftest import make_actor
+
 DIFFERENCE = "/api/v1/registry/difference"
 TABLE = "Roster,,\nName,Country,Notes\nWren Books,Albion,Kestrel Films\n"
 FILE = {"name": "roster.csv", "content": base64.b64encode(TABLE.encode()).decode()}
@@ -90,3 +96,27 @@ def test_preview_lists_the_colleagues_that_a_cc_column_adds(api):
     sync(api, "Company,Email\nOtter Ltd,ida@otter.example")
     (line,) = sync(api, "Company,Email,CC\nOtter Ltd,ida@otter.example,Bo Li <bo@otter.example>")["lines"]
     assert line["changes"] == [{"column": "copied", "before": "", "after": "bo@otter.example, Bo Li"}]
+
+
+def test_numbering_that_restarts_is_not_the_code(api):
+    assert list_outcomes(sync(api, "ID,Company\n1,Otter Ltd\n1,Wren Ltd")) == ["new", "new"]
+
+
+def test_sync_keeps_the_appointee_until_the_contact_is_replaced(api):
+    text = "会社名,Contact,Email\n株式会社川獺,Ida Voss,ida@otter.example"
+    sync(api, text)
+    member_id = sync(api, text)["lines"][0]["member_id"]
+    url, person = f"/api/v1/members/{member_id}", CompanyPerson("al@otter.example", "Al Roy")
+    db.run(choose_signer, make_actor(Role.case_manager), member_id=member_id, person=person, keep_copied=True)
+    body = api.get(url).json
+    assert (body["signer_name"], body["signer_email"]) == (person.name, person.email)
+    assert body["contact_email"] == body["colleagues"][0]["email"] == "ida@otter.example"
+
+    def put(**changes):
+        return api.put(url, json=body | changes, headers={"If-Match": api.get(url).headers["ETag"]}).json
+
+    assert put() == put(signer_email="bo@otter.example") == put(colleagues=[]) == body
+    assert put(contact_email="voss@otter.example", colleagues=[])["signer_email"] == person.email
+    assert (
+        put(contact_email="bo@otter.example", contact_name="Bo Li", colleagues=[])["signer_name"] == "Bo Li"
+    )

@@ -29,12 +29,15 @@ from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.members import service as members
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
-from portal.members.people.service import replace_colleagues
+from portal.members.people.service import clean_person, replace_colleagues
+from portal.members.people.signers import get_company_signers
 from portal.members.registry import importer
 from portal.members.registry.membership import set_has_left
+from portal.members.registry.updates import update_member
 
 api = OperationGroup("members", msg("Members and users"))
 READ, WRITE = Scope.members_read, Scope.members_write
+_IGNORED = Field(description="Read-only. It is ignored, so that a response can be sent back.")
 
 
 class Names(RequestModel):
@@ -75,7 +78,7 @@ class MemberEntry(RequestModel):
     lei: ShortText | None = None
     contact_email: Annotated[str, Field(max_length=320)] = ""
     contact_name: Annotated[
-        ShortText | None, Field(description="The suggested signer for new letters. Unchanged if omitted.")
+        ShortText | None, Field(description="The contact's name. Unchanged if omitted.")
     ] = None
     contact_title: Annotated[
         ShortText | None,
@@ -94,6 +97,10 @@ class MemberEntry(RequestModel):
     has_left: Annotated[
         bool | None, Field(description="Whether the company has left the association. Unchanged if omitted.")
     ] = None
+    id: Annotated[str | None, _IGNORED] = None
+    left_at: Annotated[str | None, _IGNORED] = None
+    signer_name: Annotated[str | None, _IGNORED] = None
+    signer_email: Annotated[str | None, _IGNORED] = None
 
     def row(self, default_country: str = "JP") -> members.MemberRow:
         """Convert the entry to a registry row."""
@@ -138,6 +145,14 @@ class Member(ResponseModel):
     contact_title: str = ""
     left_at: datetime | None
     colleagues: list[Colleague] = Field(default_factory=list)
+    signer_name: Annotated[str, Field(description="Read-only. The signer's name, if known.")] = ""
+    signer_email: Annotated[
+        str,
+        Field(
+            description="Read-only. Who signs new letters: the appointed person, or else the contact, "
+            "or else a user with the Signer role. Empty if there is nobody."
+        ),
+    ] = ""
 
 
 class RegistryFile(RequestModel):
@@ -243,22 +258,30 @@ class Invitation(ResponseModel):
 
 
 def _serialize_members(session: Session, views: Sequence[members.MemberView]) -> list[Member]:
-    colleagues = list_colleagues(session, [views[0].id] if len(views) == 1 else None)
-    return [Member.of(view, code=view.slug, colleagues=colleagues.get(view.id, [])) for view in views]
+    ids = [views[0].id] if len(views) == 1 else None
+    colleagues, signers = list_colleagues(session, ids), get_company_signers(session, ids)
+    nobody = CompanyPerson("")
+    return [
+        Member.of(
+            view,
+            code=view.slug,
+            colleagues=colleagues.get(view.id, []),
+            signer_name=signers.get(view.id, nobody).name,
+            signer_email=signers.get(view.id, nobody).email,
+        )
+        for view in views
+    ]
 
 
 def _serialize_member(session: Session, view: members.MemberView) -> Member:
     return _serialize_members(session, [view])[0]
 
 
-def _store_colleagues(session: Session, act: Actor, member_id: str, body: MemberEntry) -> None:
+def _read_colleagues(body: MemberEntry) -> list[CompanyPerson] | None:
     if body.colleagues is None:
-        return
-    people = [CompanyPerson(**entry.model_dump()) for entry in body.colleagues]
+        return None
     try:
-        replace_colleagues(
-            session, act, member_id=member_id, people=people, contact_email=body.contact_email.strip()
-        )
+        return [clean_person(CompanyPerson(**entry.model_dump())) for entry in body.colleagues]
     except ValidationError as error:
         raise ValidationError([FieldError("colleagues", one.sentence) for one in error.problems]) from error
 
@@ -311,7 +334,8 @@ def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     """Create a member. Returns 409 if another member has the same code, corporate number or LEI."""
     row = body.row(members.get_default_country(session))
     view = members.create_member(session, act, row=row)
-    _store_colleagues(session, act, view.id, body)
+    if people := _read_colleagues(body):
+        replace_colleagues(session, act, member_id=view.id, people=people, contact_email=row.contact_email)
     return _store_membership(session, act, view.id, body)
 
 
@@ -326,19 +350,21 @@ def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, 
     """Replace the member's entire entry. Documents that are already signed keep the old names.
 
     A new `contact_email` ends the old address's access and receives its letters, unless the old address is
-    among the `colleagues`. A blank or omitted one ends nothing.
+    among the `colleagues`. A blank or omitted one ends nothing until another address follows it.
+    A new contact becomes the signer. Repeating or correcting the contact keeps an appointed signer.
     """
     view = members.get_member(session, act, member_id=member_id)
     if_match.require(_serialize_member(session, view))
-    row = replace(body.row(members.get_default_country(session)), legal_name=view.legal_name)
+    country = "" if body.country == view.country else members.get_default_country(session)
+    row = replace(body.row(country), legal_name=view.legal_name)
     is_successor = row.contact_email != view.contact_email and row.contact_name not in {
         None,
         view.contact_name,
     }
     if is_successor and row.contact_title is None:
         row = replace(row, contact_title="")
-    _store_colleagues(session, act, member_id, body)
-    members.edit_member(session, act, member_id=member_id, row=row, shown=view.digest)
+    is_renamed = (row.names, row.reading) != (view.names, view.reading)  # An import may have left no reading.
+    update_member(session, act, view, row, colleagues=_read_colleagues(body), require_reading=is_renamed)
     return _store_membership(session, act, member_id, body)
 
 

@@ -54,8 +54,9 @@ class CodeChooser:
                 continue  # An empty column would clear the codes.
             counts_rows = is_weak and _counts_rows(mapped.cells["slug"])
             is_later = not is_weak and matcher.fields["slug"].synonyms[match.rank] in LATER_CODE_HEADINGS
-            # An earlier release ignored these columns, so programs send them for members with other codes.
-            is_foreign = (counts_rows or is_later) and evidence.differing > 0 and not evidence.agreeing
+            # An earlier release ignored these columns, so programs send them even if they hold no codes.
+            is_unusable = evidence.differing > 0 or (counts_rows and not _has_one_code_each(mapped))
+            is_foreign = (counts_rows or is_later) and is_unusable and not evidence.agreeing
             is_numbering = counts_rows and (evidence.differing > 0 or not evidence.agreeing)
             self.is_doubtful |= is_foreign != is_numbering
             if not (is_numbering if self._guess_row_numbers else is_foreign):
@@ -88,6 +89,16 @@ def _counts_rows(column: Sequence[str]) -> bool:
     """Return True if the values may be row numbers, allowing for deleted rows."""
     values = [text for text in map(str.strip, column) if text]
     return all(text.isdecimal() and len(text) < 6 and int(text) <= 2 * len(values) for text in values)
+
+
+def _has_one_code_each(table: MappedTable) -> bool:
+    """Return False if a company has several codes, or a code several companies."""
+    pairs = {
+        (texts["slug"], name)
+        for _, texts in table.iter_rows()
+        if texts["slug"] and (name := "".join(texts.get(key, "") for key in NAME_FIELDS))
+    }
+    return len(pairs) == len({code for code, _ in pairs}) == len({name for _, name in pairs})
 
 
 def _map_code(source: Table, table: MappedTable, choices: ImportChoices, position: int | None) -> MappedTable:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -13,6 +13,7 @@ from portal.lib.contacts.reader import ContactTable, read_contacts
 from portal.lib.contacts.rows import choose_address, read_rows
 from portal.lib.spreadsheets.table import Table
 from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.header import HEADER_SEARCH_ROWS
 from portal.lib.tables.headings import normalize_header
 from portal.lib.tables.reader import MappedTable, map_table
 from portal.lib.tables.schema import TableField
@@ -35,14 +36,20 @@ def find_contacts(data: bytes | str, source: Table, choices: ImportChoices) -> C
     """Read the sheet *source* of *data* as a list of people, if it has any address. Raises `ReadError`."""
     columns, schema = source.grid.columns, _SCHEMA
     positions = [position for position, column in enumerate(columns) if any(map(has_address, column))]
-    # An export names its columns exactly, and a colleague must not be taken for the contact.
-    if not positions or any("copied_1_email" in column for column in columns):
+    # An export names its columns exactly, and a colleague or signer must not be taken for the contact.
+    if not positions or any(map(_is_export_header, source.grid.rows(0, HEADER_SEARCH_ROWS))):
         return None
     # With the order given, a row that lacks a name or an address keeps its job title in place.
     if positions == [3] and any(map(str.isalpha, "".join(columns[0]))):
         schema = replace(schema, default_order=("company", "name", "title", "email"))
     file = replace(choices.file, sheet=source.how.sheet)
     return read_contacts(data, schema, ImportChoices(file, choices.header_row, answers=choices.answers))
+
+
+def _is_export_header(row: Sequence[str]) -> bool:
+    """Recognize an export with further people. In other sheets, the signer is read as the contact."""
+    has_names = not {"name_en", "name_ja", "names.en"}.isdisjoint(row)
+    return "copied_1_email" in row or (has_names and {"contact_email", "signer_email"}.issubset(row))
 
 
 def add_contact_columns(

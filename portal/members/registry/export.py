@@ -65,12 +65,16 @@ def get_member_cells(one: ExportableMember) -> dict[str, str]:
 
 
 def write_members_csv(
-    members: Iterable[ExportableMember], *, colleagues: Sequence[Sequence[CompanyPerson]] = ()
+    members: Iterable[ExportableMember],
+    *,
+    colleagues: Sequence[Sequence[CompanyPerson]] = (),
+    signers: Sequence[CompanyPerson | None] = (),
 ) -> bytes:
     """Write members as a CSV file that `read_members_csv` accepts, in UTF-8 with a BOM for spreadsheets.
 
     Cells that look like formulas are escaped with an apostrophe. Optional columns are omitted if empty.
     *colleagues* has a list for each member, which goes in the columns ``copied_1_email`` and so on.
+    *signers* has each member's signer, for ``signer_name`` and ``signer_email``. An import ignores those.
     """
     rows = [get_member_cells(member) for member in members]
     columns = [
@@ -80,6 +84,11 @@ def write_members_csv(
         for number, person in enumerate(people, 1):
             cells.update({f"copied_{number}_{key}": text for key, text in asdict(person).items()})
     columns += dict.fromkeys(key for cells in rows for key in cells if key not in MEMBER_FIELDS)
+    if any(signers):
+        columns += ["signer_name", "signer_email"]
+    for cells, signer in zip(rows, signers, strict=False):
+        if signer:
+            cells.update(signer_name=signer.name, signer_email=signer.email)
     text = io.StringIO(newline="")
     writer = csv.writer(text)
     writer.writerow(columns)

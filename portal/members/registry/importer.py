@@ -25,6 +25,7 @@ from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.service import replace_colleagues
+from portal.members.people.signers import get_company_signers
 from portal.members.registry import service as registry
 from portal.members.registry import spreadsheet
 from portal.members.registry.cells import clean_cell
@@ -35,6 +36,7 @@ from portal.members.registry.export import get_member_cells
 from portal.members.registry.name_index import NameIndex, has_name
 from portal.members.registry.review_people import update_person
 from portal.members.registry.saved_columns import get_saved_columns, save_columns
+from portal.members.registry.updates import update_member
 from portal.members.registry.validation import MEMBER_FIELDS, MemberRow, get_member_row_errors, member_row
 
 
@@ -112,6 +114,7 @@ class Comparison:
         saved = get_saved_columns(session, MEMBERS_SCHEMA.name)
         self.members = registry.list_members(session, act, with_left=True)
         self.colleagues = list_colleagues(session)
+        self.signers = get_company_signers(session, None)
         self.index = NameIndex(self.members)
         self.codes = CodeChooser(self.members, self.index, guess_row_numbers=guess_row_numbers)
         self.parsed = spreadsheet.read_members_csv(
@@ -235,9 +238,11 @@ class Comparison:
         )
         line = plan_line(company.line, row, columns, member)
         stored = {address_key(one.email): one for one in self.colleagues.get(member.id, ())} if member else {}
-        wanted = dict(stored)
+        wanted, not_copied = dict(stored), {address_key(line.row.contact_email)}
+        if member and address_key(member.contact_email) in not_copied and member.id in self.signers:
+            not_copied.add(address_key(self.signers[member.id].email))
         for person in company.copied:
-            if (key := address_key(person.email)) != address_key(line.row.contact_email):
+            if (key := address_key(person.email)) not in not_copied:
                 wanted[key] = update_person(stored.get(key), person)
         is_unchanged = wanted == stored or (member and member.left_at)
         return line if is_unchanged else replace(line, colleagues=tuple(wanted.values()))
@@ -286,16 +291,14 @@ def apply_import(
 
 def _apply_line(session: Session, act: Actor, line: ImportLine) -> MemberView:
     row = line.row
+    if line.member and line.changes:
+        return update_member(session, act, line.member, row, colleagues=line.colleagues or None)
     member = line.member or registry.create_member(session, act, row=row, require_reading=False)
     if line.colleagues:
         replace_colleagues(
             session, act, member_id=member.id, people=line.colleagues, contact_email=row.contact_email
         )
-    if not line.changes:
-        return member
-    return registry.edit_member(
-        session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
-    )
+    return member
 
 
 def _choose_columns(

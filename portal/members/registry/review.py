@@ -17,14 +17,16 @@ from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.identity.people.email_addresses import address_key
 from portal.lib.company_names import get_base_key, get_legal_key
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
-from portal.members.models import EndedAccess
+from portal.members.models import Appointee, EndedAccess
 from portal.members.people import service as people
-from portal.members.people.access import find_seat, needs_step_up, remove_account
+from portal.members.people.access import end_access, find_seat, needs_step_up, remove_account
 from portal.members.people.colleagues import CompanyPerson
+from portal.members.people.signers import appoint_signer, is_company_signer
 from portal.members.registry import service as registry
 from portal.members.registry.companies import CONTACT_FIELDS, SheetCompany, list_differing_identifiers
 from portal.members.registry.export import get_member_cells
@@ -32,7 +34,14 @@ from portal.members.registry.importer import Comparison, ImportLine, is_renamed,
 from portal.members.registry.marks import looks_current
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.name_index import has_name
-from portal.members.registry.review_people import LEAVE_OUT, Choice, PeopleReview, review_people
+from portal.members.registry.review_people import (
+    LEAVE_OUT,
+    Choice,
+    PeopleReview,
+    review_people,
+    update_person,
+)
+from portal.members.registry.updates import update_member
 from portal.members.registry.validation import MemberRow
 
 
@@ -107,6 +116,7 @@ class ImportReview:
                         [list(astuple(one.person)), one.stored and list(astuple(one.stored)), one.was_removed]
                         for one in company.people.entries
                     ],
+                    *(one.stored_role for one in company.people.entries if company.people.has_other_signer),
                 ]
                 for company in self.companies
             ]
@@ -183,25 +193,50 @@ def _apply_company(session: Session, act: Actor, company: CompanyReview, about: 
     signer, copied = company.people.signer, company.people.copied
     update = company.update if company.action.value == "update" else None
     row, member = (update.row, update.member) if update else (company.new, None)
+    if member and company.people.has_other_signer:
+        _apply_with_other_signer(session, act, member, row, company.people, about)
+        return member.id
     row = people.with_contact(row, signer) if signer else row
     member = member or registry.create_member(session, act, row=row, require_reading=False)
-    if company.people.has_changes if update else copied:
+    if update and get_member_cells(row) != get_member_cells(member):
+        colleagues = copied if company.people.has_changes else None
+        update_member(session, act, member, row, colleagues=colleagues, contact_signs=True, about=about)
+    elif update or copied:
         people.replace_colleagues(
             session, act, member_id=member.id, people=copied, contact_email=row.contact_email, about=about
         )
-    if update and get_member_cells(row) != get_member_cells(member):
-        registry.edit_member(
-            session,
-            act,
-            member_id=member.id,
-            row=row,
-            shown=member.digest,
-            require_reading=False,
-            about=about,
-        )
     if update and member.contact_email and not signer:
         people.remove_person(session, act, member_id=member.id, email=member.contact_email, about=about)
+    if update and signer and not is_company_signer(session, member.id, signer.email):
+        appoint_signer(session, act, member.id, signer)
     return member.id
+
+
+def _apply_with_other_signer(
+    session: Session, act: Actor, member: MemberView, row: MemberRow, review: PeopleReview, about: str
+) -> None:
+    """Update a member whose contact does not sign."""
+    signer, contact, former = review.signer, review.contact, review.former_signer
+    if signer and not is_company_signer(session, member.id, signer.email):
+        people.choose_signer(session, act, member_id=member.id, person=signer, keep_copied=False)
+        member = registry.load_member(session, member.id)
+    row = people.with_contact(row, contact) if contact else row
+    if get_member_cells(row) != get_member_cells(member):
+        colleagues = review.copied if contact and contact == signer else None
+        update_member(
+            session, act, member, row, colleagues=colleagues, contact_signs=contact == signer, about=about
+        )
+    if former and former.role.value == "remove":
+        end_access(
+            session, act, member.id, former.person.email, pass_to_contact=contact == signer, about=about
+        )
+    if member.contact_email and not contact:
+        people.remove_person(session, act, member_id=member.id, email=member.contact_email, about=about)
+    if review.has_changes:  # The contact can be copied here, so only the signer is exempt.
+        email = signer.email if signer else ""
+        people.replace_colleagues(
+            session, act, member_id=member.id, people=review.copied, contact_email=email, about=about
+        )
 
 
 class _Reviewer:
@@ -220,6 +255,7 @@ class _Reviewer:
         self._ended: dict[str, set[str]] = {}
         for member_id, key in session.execute(sa.select(EndedAccess.member_id, EndedAccess.email_key)):
             self._ended.setdefault(member_id, set()).add(key)
+        self._appointed_ids = set(session.scalars(sa.select(Appointee.member_id)))
         self._by_address = {
             one.contact_email.casefold(): one for one in comparison.members if not one.left_at
         }
@@ -270,6 +306,7 @@ class _Reviewer:
             copy_all=self._decisions.copy_all,
             is_added=action.value == "add",
             is_strict=self.is_strict,
+            other_signer=self._find_other_signer(company, target) if target else None,
         )
         taken: dict[str, Any] = dict.fromkeys(comparison.find_taken(row, None))
         new = replace(comparison.with_country(company), **taken)
@@ -279,6 +316,22 @@ class _Reviewer:
         return CompanyReview(
             new, company.line, member, update, action, persons, (*notes, *persons.notes), may_leave
         )
+
+    def _find_other_signer(self, company: SheetCompany, member: MemberView) -> CompanyPerson | None:
+        """Return the *other_signer* of `review_people`. An account yields to a first contact."""
+        signer, contact = (
+            self._comparison.signers.get(member.id, CompanyPerson("")),
+            people.get_contact(member),
+        )
+        if contact is None:
+            return signer if member.id in self._appointed_ids else None
+        # At a shared mailbox, a new name for the contact also replaces the appointee.
+        is_replaced = any(
+            address_key(one.email) == address_key(contact.email) == address_key(signer.email)
+            and update_person(contact, one).name != contact.name
+            for _, one in company.people
+        )
+        return None if signer == contact or is_replaced else signer
 
     def _match(self, line: int, row: MemberRow) -> tuple[MemberView | None, str, LazyMessage | None]:
         """Return the member that the row may be, the default action, and why it needs a look."""

@@ -50,11 +50,17 @@ class PersonReview:
 
 @dataclass(frozen=True)
 class PeopleReview:
-    """A company's people. If it ``is_added``, those who are only in another member's list do not count."""
+    """A company's people. If it ``is_added``, those who are only in another member's list do not count.
+
+    ``contact`` is the contact afterwards. Unless the company ``has_other_signer`` today, that is the signer.
+    """
 
     entries: Sequence[PersonReview]
     notes: Sequence[LazyMessage]
     is_added: bool
+    contact: CompanyPerson | None = None
+    has_other_signer: bool = False
+    changes_contact: bool = False
 
     def _list(self, role: str) -> list[CompanyPerson]:
         return [
@@ -65,8 +71,8 @@ class PeopleReview:
 
     @property
     def signer(self) -> CompanyPerson | None:
-        """Who will sign."""
-        return next(iter(self._list("signs")), None)
+        """Who will sign. In a company that is added, its contact does."""
+        return next(iter(self._list("signs") or (self._list("contact") if self.is_added else ())), None)
 
     @property
     def copied(self) -> list[CompanyPerson]:
@@ -74,16 +80,22 @@ class PeopleReview:
         return self._list("copied")
 
     @property
+    def former_signer(self) -> PersonReview | None:
+        """The present signer, if they will no longer sign."""
+        return next((one for one in self.entries if one.stored_role == "signs" != one.role.value), None)
+
+    @property
     def has_changes(self) -> bool:
         """Whether anyone's role or details change."""
-        return any(
+        return self.changes_contact or any(
             one.role.value != one.stored_role or one.stored not in {None, one.person} for one in self.entries
         )
 
     @property
     def error(self) -> LazyMessage | None:
         """Why these roles cannot be stored, if so."""
-        is_demoted = any((one.stored_role, one.role.value) == ("signs", "copied") for one in self.entries)
+        former = self.former_signer
+        is_demoted = former and (former.role.value == "copied" or self.contact)
         if len(self._list("signs")) > 1 or (is_demoted and not self.signer and not self.is_added):
             return msg("Choose one person who signs.")
         if len(self.copied) > MAX_COLLEAGUES:
@@ -101,59 +113,133 @@ def review_people(
     copy_all: bool,
     is_added: bool,
     is_strict: bool,
+    other_signer: CompanyPerson | None = None,
 ) -> PeopleReview:
     """Give everyone a role. *ended* has the keys of the addresses whose access to *member* was ever ended.
 
     Nobody is copied at Strict assurance, so there ``copied`` only keeps someone who is already listed.
+    *other_signer* signs instead of the member's contact. It has no address if nobody signs.
     """
-    contact = get_contact(member) if member else None
-    present = address_key(contact.email) if contact else ""
-    stored = {address_key(one.email): one for one in (contact, *colleagues) if one}
-    sheet: dict[str, tuple[Mark, CompanyPerson]] = {}
-    for mark, person in (*company.people, *((Mark.copied, person) for person in company.copied)):
-        sheet.setdefault(address_key(person.email), (mark, person))
-    removed = {key for key in sheet if key in ended and key not in stored}
-    signer = _propose_signer(sheet, present, removed)
-    notes = [
-        msg(
-            "%(email)s was removed from this member or corrected, and is left out unless you choose a role.",
-            email=person.email,
-        )
-        for key, (_, person) in sheet.items()
-        if key in removed
-    ]
-    is_superseded = False
-    if contact and signer != present:
-        notes.append(
-            msg("The sheet names another signer. Check what happens to %(email)s.", email=contact.email)
-        )
-        is_superseded = present not in sheet and (is_strict or sheet[signer][1].name == contact.name != "")
+    roster = _Roster(company, get_contact(member) if member else None, other_signer, colleagues, ended)
+    sheet, stored, signer = roster.sheet, roster.stored, roster.proposed_signer
     keys = {key: f"person-{company.line}-{number}" for number, key in enumerate({**sheet, **stored})}
-    is_outranked = any(choices.get(name) == "signs" for key, name in keys.items() if key != signer)
-    room, entries = MAX_COLLEAGUES - len(stored.keys() - {signer}), []
-    unlisted_options = ("signs", LEAVE_OUT) if is_strict else ("signs", "copied", LEAVE_OUT)
+    chosen = {key: choices.get(name) for key, name in keys.items()}
+    notes, entries = roster.list_notes(), {}
+    room = MAX_COLLEAGUES - sum(roster.get_stored_role(key) != "contact" for key in stored.keys() - {signer})
+    is_outranked = any(role == "signs" for key, role in chosen.items() if key != signer)
     for key, name in keys.items():
         mark, person = sheet.get(key) or (Mark.none, stored[key])
-        default = "copied" if key in stored else LEAVE_OUT
+        stored_role = roster.get_stored_role(key)
+        default = "copied" if stored_role == "signs" else stored_role
         if key == signer and not is_outranked:
             default = "signs"
-        elif key == present and is_superseded:
+        elif key == roster.contact_key and roster.is_superseded(is_strict=is_strict):
             default = "remove"
+        elif key == roster.corrected_key and chosen[roster.contact_key] in {None, "", "remove"}:
+            default = roster.get_stored_role(roster.contact_key)
         elif (
             not is_strict
-            and key not in {*stored, *removed}
+            and key not in {*stored, *roster.removed}
             and (copy_all or (key != signer and mark in _COPIED_MARKS))
         ):
             default, room = "copied" if room > 0 else LEAVE_OUT, room - 1
-        role = Choice.read(
-            name, ("signs", "copied", "remove") if key in stored else unlisted_options, default, choices
+        options = (
+            "signs",
+            *(("copied",) if key in stored or default == "copied" or not is_strict else ()),
+            *(("contact",) if "contact" in {default, stored_role} else ()),
+            "remove" if key in stored else LEAVE_OUT,
         )
-        stored_role = "signs" if key == present else "copied" if key in stored else LEAVE_OUT
-        person = update_person(stored.get(key), person)
-        entries.append(PersonReview(person, role, stored.get(key), stored_role, key in sheet, key in removed))
+        role = Choice.read(name, options, default, choices)
+        person = stored[key] if key == roster.appointee_key else update_person(stored.get(key), person)
+        entries[key] = PersonReview(
+            person, role, stored.get(key), stored_role, key in sheet, key in roster.removed
+        )
     if room < 0:
         notes.append(msg("A company can have up to %(n)s colleagues. Remove one first.", n=MAX_COLLEAGUES))
-    return PeopleReview(entries, notes, is_added)
+    review = PeopleReview(list(entries.values()), notes, is_added)
+    if not roster.has_other_signer:
+        return replace(review, contact=review.signer)
+    contact = roster.choose_contact(entries)
+    return replace(review, contact=contact, has_other_signer=True, changes_contact=contact != roster.contact)
+
+
+class _Roster:
+    """A company's people in the sheet and in the member's list, by `address_key`."""
+
+    def __init__(
+        self,
+        company: SheetCompany,
+        contact: CompanyPerson | None,
+        other_signer: CompanyPerson | None,
+        colleagues: Sequence[CompanyPerson],
+        ended: Collection[str],
+    ) -> None:
+        self.sheet: dict[str, tuple[Mark, CompanyPerson]] = {}
+        for mark, person in (*company.people, *((Mark.copied, person) for person in company.copied)):
+            self.sheet.setdefault(address_key(person.email), (mark, person))
+        self.contact, self.contact_key = contact, address_key(contact.email) if contact else ""
+        self._signer_key = address_key(other_signer.email) if other_signer else self.contact_key
+        self._copied_keys = {address_key(one.email) for one in colleagues}
+        # The contact is listed first, and their details as contact outrank those as a colleague.
+        listed = (contact, *colleagues, contact, other_signer)
+        self.stored = {address_key(one.email): one for one in listed if one and one.email}
+        self.removed = {key for key in self.sheet if key in ended and key not in self.stored}
+        self._first_key = first = _propose_signer(self.sheet, self.contact_key, self.removed)
+        self._is_replaced = first != self.contact_key and self.contact_key not in self.sheet
+        self._is_namesake = bool(
+            contact and self._is_replaced and self.sheet[first][1].name == contact.name != ""
+        )
+        self.has_other_signer = other_signer is not None
+        is_corrected = self._is_namesake and self._signer_key != self.contact_key and first not in self.stored
+        self.corrected_key = first if is_corrected else None
+        keeps_signer = is_corrected or first == self.contact_key
+        self.proposed_signer = self._signer_key if keeps_signer else first
+        self.appointee_key = self._signer_key if other_signer and keeps_signer else None
+
+    def get_stored_role(self, key: str) -> str:
+        if key == self._signer_key:
+            return "signs"
+        return "copied" if key in self._copied_keys else "contact" if key in self.stored else LEAVE_OUT
+
+    def is_superseded(self, *, is_strict: bool) -> bool:
+        """Return True if the sheet's first choice leaves the present contact without a role."""
+        if self.get_stored_role(self.contact_key) == "contact":
+            return self._first_key != self.contact_key
+        return self._is_replaced and (is_strict or self._is_namesake)
+
+    def list_notes(self) -> list[LazyMessage]:
+        notes = [
+            msg(
+                "%(email)s was removed from this member or corrected, and is left out unless you choose "
+                "a role.",
+                email=person.email,
+            )
+            for key, (_, person) in self.sheet.items()
+            if key in self.removed
+        ]
+        if self._signer_key not in {"", self.proposed_signer}:
+            email = self.stored[self._signer_key].email
+            notes.append(msg("The sheet names another signer. Check what happens to %(email)s.", email=email))
+        if self.contact_key not in {"", self._signer_key, self._first_key}:
+            email = self.stored[self.contact_key].email
+            notes.append(
+                msg("The sheet names another contact. Check what happens to %(email)s.", email=email)
+            )
+        return notes
+
+    def choose_contact(self, entries: Mapping[str, PersonReview]) -> CompanyPerson | None:
+        """Return the sheet's first choice if they sign or correct the contact, or else whoever stays."""
+        present, first = entries.get(self.contact_key), entries.get(self._first_key)
+        role = present.role.value if present else "remove"
+        if first and first is not present and role != "contact":
+            corrects = self.corrected_key and role == "remove" and first.role.value != LEAVE_OUT
+            if corrects or first.role.value == "signs":
+                return first.person
+        if present and role != "remove":
+            return self.contact if self.contact_key == self._signer_key else present.person
+        return next(
+            (one.person for one in entries.values() if one.role.value == "signs" != one.stored_role), None
+        )
 
 
 def _propose_signer(

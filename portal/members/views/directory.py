@@ -126,7 +126,12 @@ def export() -> ResponseReturnValue:
     ids = set(request.args.getlist("member"))
     chosen = [member for member in matches if not ids or member.id in ids]
     colleagues = db.fetch(list_colleagues)
-    data = members.write_members_csv(chosen, colleagues=[colleagues.get(member.id, ()) for member in chosen])
+    signers = db.fetch(get_company_signers, None)
+    data = members.write_members_csv(
+        chosen,
+        colleagues=[colleagues.get(member.id, ()) for member in chosen],
+        signers=[signers.get(member.id) for member in chosen],
+    )
     return make_download_response(data, "members.csv", "text/csv")
 
 

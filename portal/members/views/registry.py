@@ -120,6 +120,7 @@ _OPTION_LABELS = {
     "out": msg("Leave out"),
     "signs": msg("Signs"),
     "copied": msg("Is copied"),
+    "contact": msg("Contact only"),
     "remove": msg("Remove"),
 }
 
@@ -174,6 +175,7 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
         can_copy=not review.is_strict
         and (decisions.copy_all or any(one.role.default == "out" and not one.was_removed for one in persons)),
         has_listed_people=any(one.stored for one in persons),
+        has_other_signers=any(company.people.has_other_signer for company in review.companies),
         labels={option: label.render(act.language) for option, label in labels.items()},
         fields=MemberForm(formdata=None),
         confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=review.plan_digest).bind_to(

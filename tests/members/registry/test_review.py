@@ -15,6 +15,7 @@ from portal.members import service as members
 from portal.members.models import EndedAccess
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.signers import appoint_signer, find_company_signer
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import Decisions, apply_review, review_import
 from tests.conftest import make_actor
@@ -290,3 +291,76 @@ def test_page_ignores_row_numbers_unless_they_are_the_stored_codes():
     db.run(members.import_members, STAFF, data=text.encode(), shown=preview(text).plan_digest)
     assert preview(text.replace("Cedar", "Elm")).companies[1].member == list_members()["Cedar Ltd"]
     assert preview("ID,Company\n1,Birch Ltd\n2,Box Ltd\n3,Cedar Ltd").report.fields == (None, "name_en")
+
+
+AL = "al@otter.example"
+
+
+def appoint_al(*, copy_contact=False, email=AL):
+    """Import Otter with Ida as its contact, appoint Al, and return the member's id."""
+    load(OTTER)
+    member_id = list_members()["Otter Films Ltd"].id
+    db.run(appoint_signer, STAFF, member_id, CompanyPerson(email, "Al Roy"))
+    if copy_contact:
+        db.run(people.add_colleague, STAFF, member_id=member_id, person=CompanyPerson(IDA, "Ida Voss"))
+    return member_id
+
+
+@pytest.mark.parametrize("options", [{}, {"copy_contact": True}, {"email": IDA}])
+def test_unchanged_sheet_or_export_keeps_the_appointee(options):
+    member_id = appoint_al(**options)
+    signer, before = db.fetch(find_company_signer, member_id), otter_people()
+    export = members.write_members_csv(
+        list_members().values(), colleagues=list(db.fetch(list_colleagues).values()), signers=[signer]
+    ).decode()
+    assert export.endswith(f"Al Roy,{signer.email}\r\n")
+    for text in (OTTER, export, f"{HEAD},CC\nOtter Films Ltd,Ida Voss,{IDA},{signer.email}"):
+        review = preview(text)
+        (company,) = review.companies
+        assert (company.outcome, company.notes, company.people.signer) == ("same", (), signer)
+        assert text != export or not review.report.notices
+        assert db.read(members.plan_import, STAFF, data=text).lines[0].outcome == "same"
+    assert load(f"{HEAD},Sector\nOtter Films Ltd,Ida Voss,{IDA},film") == 1
+    assert (db.fetch(find_company_signer, member_id), otter_people()) == (signer, before)
+
+
+@pytest.mark.parametrize(
+    ("cells", "roles", "signer", "expected"),
+    [
+        (",", {IDA: "signs"}, IDA, (IDA, [AL], [])),
+        (",", {IDA: "signs", AL: "remove"}, IDA, (IDA, [], [AL])),
+        (",", {IDA: "copied"}, AL, (IDA, [IDA], [])),
+        (",", {IDA: "remove"}, AL, ("", [], [IDA])),
+        (f"Ida Voss,{BO}", {}, AL, (BO, [], [IDA])),
+        (f"Ida Voss,{BO}", {BO: "signs"}, BO, (BO, [AL], [IDA])),
+        (f"Al Roy,{AL}", {}, AL, (AL, [], [IDA])),
+        (f"Bo Li,{BO}", {}, BO, (BO, [AL], [IDA])),
+        (f"Bo Li,{BO}", {IDA: "contact"}, BO, (IDA, [AL], [])),
+    ],
+)
+def test_preview_says_who_signs_instead_of_an_appointee(cells, roles, signer, expected):
+    member_id, text = appoint_al(), f"{HEAD}\nOtter Films Ltd,{cells}"
+    choices = {
+        one.role.key: roles.get(one.person.email, "") for one in preview(text).companies[0].people.entries
+    }
+    assert preview(text, choices=choices).companies[0].people.signer.email == signer
+    load(text, choices=choices)
+    assert (db.fetch(find_company_signer, member_id).email, otter_people()) == (signer, expected)
+
+
+def test_replaced_contact_signs_again_only_if_chosen():
+    member_id = appoint_al()
+    with pytest.raises(ValidationError):
+        load(OTTER, choices={"person-2-1": "remove"})
+    db.run(people.remove_person, STAFF, member_id=member_id, email=AL)
+    assert (preview(OTTER).companies[0].people.signer, load(OTTER)) == (None, 0)
+    load(OTTER, choices={"person-2-0": "signs"})
+    assert db.fetch(find_company_signer, member_id).email == IDA
+
+
+def test_appointing_a_colleague_outdates_the_preview():
+    load(f"{HEAD},CC\nOtter Films Ltd,Ida Voss,{IDA},{BO}")
+    shown = preview(OTTER).digest
+    db.run(appoint_signer, STAFF, list_members()["Otter Films Ltd"].id, CompanyPerson(BO))
+    with pytest.raises(StaleDataError):
+        load(OTTER, shown)
