@@ -1,11 +1,11 @@
-"""A company of three people, a group with one signer, a corrected address, a leaver and a hand-over."""
+"""People leave, hand over and are corrected before and after a letter is sent. A second letter follows."""
 
 import csv
-from email import message_from_bytes
+from email import message_from_bytes, policy
 
 import pytest
 
-from tests.journeys.counting import Counts
+from tests.journeys.counting import CountingUser, Counts
 from tests.journeys.test_first_week import Contact, import_and_invite
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.support.scenarios.browser_journey import CODE, PHONE, SIGN_LINK, start
@@ -26,7 +26,9 @@ COMPANIES = [
 MANAGER, DIRECTOR, ASSISTANT = "aiko@lantern.example", "ren@lantern.example", "desk@lantern.example"
 MISTYPED, CORRECTED = "sma@northgate.example", "sam@northgate.example"
 LEAVER, SUCCESSOR = "yui@kumo.example", "taro@kumo.example"
+EARLY_LEAVER, STAND_IN = "mio@members.example", "jun@members.example"
 GROUP_SIGNER = "nora@group.example"
+REQUEST = "Please review and sign"
 
 
 def open_company(journey, secretary, company):
@@ -69,6 +71,7 @@ def hand_over(journey, company):
     manager.press("Ask someone else to sign")
     enter_code(journey, manager, "Continue")
     manager.tick(f"Ren Aoki · {DIRECTOR}")
+    assert not manager.find_field("Future letters too").is_checked()
     manager.press("Send request")
     approve(journey, open_link(journey, DIRECTOR), company)
     return manager
@@ -86,16 +89,64 @@ def correct_address(journey, secretary, company):
     assert member.take_counts() == Counts(3, 2, 1)
 
 
+def remove_person(journey, secretary, company, leaver, successor, email):
+    open_company(journey, secretary, company)
+    secretary.press(f"Remove {leaver}")
+    secretary.tick("Someone else")
+    secretary.fill("Name", successor)
+    secretary.fill("Email address", email)
+    secretary.press("Remove person")
+
+
+def list_all_members(journey, secretary):
+    secretary.open(journey.portal.url)
+    journey.start_letter(secretary)
+    secretary.press("Add all members")
+    secretary.press("Continue")
+
+
+def send_after_contact_left(journey, secretary, company):
+    """A contact is removed in another tab while Review is open, so Review is shown again."""
+    list_all_members(journey, secretary)
+    other_tab = CountingUser(secretary.page.context.new_page(), secretary.email, problems=secretary.problems)
+    remove_person(journey, other_tab, company, "Mio Abe", "Jun Endo", STAND_IN)
+    other_tab.page.close()
+    secretary.press("Send for signature")
+    assert secretary.problems.pop().startswith("409 ")
+    secretary.see(STAND_IN)
+    secretary.press("Send for signature")
+    journey.mail.take(STAND_IN, SIGN_LINK, subject=REQUEST)
+
+
+def change_signer(secretary, company, email):
+    with secretary.page.expect_navigation():
+        secretary.page.get_by_role("row", name=company).get_by_role("link", name="Change signer").click()
+    secretary.fill("Name", "Kai Sato")
+    secretary.fill("Email address", email)
+    assert secretary.find_field("Future letters too").is_checked()
+    secretary.press("Send request")
+
+
+def send_second_letter(journey, secretary, signers):
+    """*signers* has the address that each company's request must go to."""
+    secretary.take_counts()
+    secretary.axe = ""  # These pages were checked for the first letter.
+    list_all_members(journey, secretary)
+    secretary.fill("Personal message (optional)", "Our second letter")
+    secretary.press("Send for signature")
+    assert secretary.take_counts() == Counts(6, 4, 0)
+    for company, email in signers.items():
+        assert REQUEST in journey.mail.take(email, "Our second letter", subject=company)[1]["Subject"]
+    for email in DIRECTOR, ASSISTANT:
+        journey.mail.take(email, "Our second letter", subject="Copy")
+    assert count_emails(journey, "@", "Our second letter") == len(signers) + 2
+
+
 def replace_leaver(journey, secretary, company):
     leaver = open_link(journey, LEAVER)
     leaver.press("View your company’s answer")
     enter_code(journey, leaver, "Continue")
-    open_company(journey, secretary, company)
-    secretary.press("Remove Yui Ono")
-    secretary.tick("Someone else")
-    secretary.fill("Name", "Taro Ueda")
-    secretary.fill("Email address", SUCCESSOR)
-    secretary.press("Remove person")
+    remove_person(journey, secretary, company, "Yui Ono", "Taro Ueda", SUCCESSOR)
     assert_link_has_ended(leaver)
     approve(journey, open_link(journey, SUCCESSOR), company)
 
@@ -108,22 +159,24 @@ def sign_for_group(journey, companies):
     assert member.take_counts() == Counts(7, 4, 1)
 
 
-def count_emails(journey, email):
-    return sum(
-        email in message_from_bytes(path.read_bytes())["To"] for path in journey.mail.folder.glob("*.eml")
-    )
+def count_emails(journey, email, text=""):
+    paths = journey.mail.folder.glob("*.eml")
+    mails = (message_from_bytes(path.read_bytes(), policy=policy.default) for path in paths)
+    return sum(email in mail["To"] and text in mail.get_body(("plain",)).get_content() for mail in mails)
 
 
 def run_journey(journey, companies):
     three_people, mistyped, left, *rest = companies
     group, others = rest[:3], {f"signer{n}@members.example": name for n, name in enumerate(rest[3:])}
+    (appointee, changed), *unchanged = others.items()
     secretary = journey.set_up()
     contacts = [
         Contact(three_people, "Aiko Mori", "Rights Manager", MANAGER),
         Contact(mistyped, "Sam Okafor", "General Counsel", MISTYPED),
         Contact(left, "Yui Ono", "Counsel", LEAVER),
         *(Contact(company, "Nora Lind", "Chief Executive", GROUP_SIGNER) for company in group),
-        *(Contact(company, "Kai Sato", "Counsel", email) for email, company in others.items()),
+        Contact(changed, "Mio Abe", "Counsel", EARLY_LEAVER),
+        *(Contact(company, "Kai Sato", "Counsel", email) for email, company in unchanged),
     ]
     import_and_invite(journey, secretary, contacts)
     open_company(journey, secretary, three_people)
@@ -132,11 +185,9 @@ def run_journey(journey, companies):
         secretary.fill("Email address", email)
         secretary.fill("Name", name)
         secretary.press("Add colleague")
-    secretary.open(journey.portal.url)
-    journey.start_letter(secretary)
-    for button in "Add all members", "Continue", "Send for signature":
-        secretary.press(button)
+    send_after_contact_left(journey, secretary, changed)
 
+    change_signer(secretary, changed, appointee)
     manager = hand_over(journey, three_people)
     correct_address(journey, secretary, mistyped)
     replace_leaver(journey, secretary, left)
@@ -157,10 +208,19 @@ def run_journey(journey, companies):
     manager.see("The letter has been issued")
     assert count_emails(journey, ASSISTANT) == 2
     assert [count_emails(journey, email) for email in (MISTYPED, LEAVER)] == [2, 3]
+    assert count_emails(journey, EARLY_LEAVER, "/sign/") == 0
     assert all(count_emails(journey, email) <= 5 for email in others)
 
+    signers = {
+        three_people: MANAGER,
+        mistyped: CORRECTED,
+        left: SUCCESSOR,
+        **dict.fromkeys(group, GROUP_SIGNER),
+    }
+    send_second_letter(journey, secretary, signers | {company: email for email, company in others.items()})
 
-def test_people_change_while_a_letter_is_out(start):
+
+def test_people_change_before_and_after_a_letter_is_sent(start):
     run_journey(start(), [*COMPANIES, "Wren Audio Ltd"])
 
 
