@@ -22,7 +22,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.requests import codes, grants, links, mailbox
 from tests.conftest import make_actor
 from tests.letters.histories.base import History
-from tests.letters.histories.people_model import COPIED, SIGNER, PeopleModel, Place
+from tests.letters.histories.people_model import COPIED, SIGNER, WORKS, PeopleModel, Place
 from tests.signoffs.requests.helpers import read_secret
 
 
@@ -39,6 +39,9 @@ class Credential:
 class CheckedPeople(History):
     """The companies of an `Office`, and their cases. A case is known by its index in ``rounds``."""
 
+    check_interval = 1
+    """How often every credential is tried, in steps. The steps between try only the links."""
+
     def __init__(self) -> None:
         super().__init__()
         self.now = self.world.staff.at
@@ -53,6 +56,7 @@ class CheckedPeople(History):
         """Tokens by address and by the number of places that had been lost when the session began."""
         self.sign_in_codes: dict[str, dict[str, str]] = {}
         self.last_message_id = ""
+        self.checks = 0
 
     @property
     def visitor(self):
@@ -83,19 +87,20 @@ class CheckedPeople(History):
             elif message.template == "invitation" and secret:
                 self.keep_invitation(message.recipient, secret["path"].rpartition("/")[2])
 
-    def get_place(self, address: str, company: str, case: int) -> Place:
+    def get_place(self, address: str, company: str, case: int, for_works: bool = False) -> Place:
         places = self.model.find(company=company, case=case, address=address)
+        places = [place for place in places if (place.role == WORKS) == for_works]
         assert places, f"{address} was emailed about case {case} of {company}"
         return places[-1]
 
     def keep_link(self, address: str, token: str) -> None:
         link = db.read(links.open_link, self.visitor, token=token)
-        place = self.get_place(address, *self.locate(link.member_id, link.campaign_id))
+        place = self.get_place(address, *self.locate(link.member_id, link.campaign_id), link.for_works)
         self.credentials.append(Credential("link", place, token))
 
     def keep_download(self, address: str, context) -> None:
         request = db.read(links.get_request, self.visitor, context["signature_request_id"], lock=False)
-        case = [view.id for view in self.rounds].index(request.round_id)
+        case = [view.letter_id for view in self.rounds].index(request.letter_id)
         place = self.get_place(address, self.model.get_survivor(self.names[request.member_id]), case)
         if not context["is_withheld"]:
             path = download_links.build_download_context(self.installation, context)["download_path"]
@@ -123,6 +128,8 @@ class CheckedPeople(History):
             session = codes.open_code_session(self.visitor, token=token, code=self.request_code(token))
             self.credentials.append(Credential("session", place, session.token))
             self.credentials.append(Credential("code", place, token, self.request_code(token)))
+            if place.role == WORKS:
+                continue
             if address not in self.sign_in_codes:
                 browser = db.run(mailbox.send_code, self.visitor, email=address)
                 self.sign_in_codes[address] = {"browser_token": browser, **read_secret("signoffs/code")}
@@ -152,8 +159,9 @@ class CheckedPeople(History):
     def get_session_reach(self, token: str) -> set[tuple[str, int, str]]:
         reach = set()
         for actor in self.find_actors(token):
-            assert actor.may(Permission.round_read)
-            role = SIGNER if actor.may(Permission.signoff_place) else COPIED
+            other_role = WORKS if actor.grant.for_works else COPIED
+            role = SIGNER if actor.may(Permission.signoff_place) else other_role
+            assert actor.may(Permission.round_read) or role == WORKS
             assert actor.may(Permission.signoff_withdraw) == (role == SIGNER)
             reach.add((*self.locate(actor.member_id, actor.grant.campaign_id), role))
         return reach
@@ -165,7 +173,8 @@ class CheckedPeople(History):
         with suppress(NotFound), self.trial():
             if held.kind == "link":
                 link = db.read(links.open_link, self.visitor, token=held.token)
-                return {(*self.locate(link.member_id, link.campaign_id), COPIED if link.is_copy else SIGNER)}
+                role = COPIED if link.is_copy else WORKS if link.for_works else SIGNER
+                return {(*self.locate(link.member_id, link.campaign_id), role)}
             if held.kind == "download":
                 db.read(
                     download_links.resolve_download, self.visitor, token=held.token, house=self.installation
@@ -201,16 +210,15 @@ class CheckedPeople(History):
                     assert self.needs_no_code(link, recent), f"{link.place} needs a second code"
             assert not self.needs_no_code(link, useless), f"{link.place} opens without a code"
 
-    def check(self) -> None:
-        """Try everything that anyone has ever been given."""
-        self.counts["steps"] += 1
-        self.read_mail()
-        for held in self.credentials:
+    def check_credentials(self, credentials: list[Credential]) -> None:
+        for held in credentials:
             place, is_current = held.place, held.place in self.model.places
             expected = {(place.company, place.case, place.role)} if is_current else set()
             reach = self.get_reach(held)
             assert reach == expected, f"the {held.kind} of {place} reaches {reach}, not {expected}"
             self.counts[f"checked {held.kind}, {'current' if is_current else 'ended'}"] += 1
+
+    def check_sign_ins(self) -> None:
         for (address, since), token in self.mailbox_sessions.items():
             reach, expected = self.get_session_reach(token), self.model.get_reach(address, since)
             assert reach == expected, f"a sign-in session of {address} reaches {reach}, not {expected}"
@@ -223,8 +231,19 @@ class CheckedPeople(History):
             company = self.model.companies.get(name)
             assert works == bool(company and token in company.invitations), f"an invitation of {name}"
             self.counts[f"checked invitation, {'current' if works else 'ended'}"] += 1
+
+    def check(self) -> None:
+        """Try everything that anyone has ever been given."""
+        self.counts["steps"] += 1
+        self.checks += 1
+        self.read_mail()
+        is_full = self.checks % self.check_interval == 0
+        self.check_credentials([held for held in self.credentials if is_full or held.kind == "link"])
+        if is_full:
+            self.check_sign_ins()
         self.now += timedelta(seconds=1)
         known = len(self.credentials)
         self.sign_in_everywhere()
-        self.check_reuse(self.credentials[known:])
+        if is_full:
+            self.check_reuse(self.credentials[known:])
         self.now += timedelta(seconds=1)

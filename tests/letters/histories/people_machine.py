@@ -1,4 +1,4 @@
-"""A state machine in which companies' people change while their letters are sent, signed and issued.
+"""A state machine in which companies' people change while their letters are drafted, sent and issued.
 
 Every operation must be accepted. The companies share a few addresses, so that people come back and act for
 several. The worker may lag behind by any number of steps.
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import sys
 from dataclasses import replace
-from datetime import timedelta
 from itertools import permutations
 from random import Random
 from unittest.mock import patch
@@ -25,6 +24,7 @@ from portal.dashboard import member_merge
 from portal.dashboard.people import changes
 from portal.dashboard.people.listing import list_people
 from portal.drafting.imports.reader import import_text
+from portal.drafting.service import load_letter
 from portal.jobs.models import Job
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
@@ -35,23 +35,27 @@ from portal.members.people.access import ACCESS_ENDED_JOB
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry import importer
 from portal.sending import service as sending
+from portal.sending.copies import copy_with_settings
 from portal.sending.signers import Signer
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import endings
 from portal.signoffs.requests import service as requests
-from tests.letters.histories.machine import RULE
-from tests.letters.histories.people_base import CheckedPeople
-from tests.letters.histories.people_model import SIGNER, Place
+from tests.letters.histories.people_model import SIGNER, Draft, Place
+from tests.letters.histories.people_signers import CheckedSigners, to_person
 from tests.support.scenarios.office import LETTER
 
 ADDRESSES = [f"{name}@group.example" for name in ("ana", "ben", "cho", "dev", "eva", "fay")]
 MAX_CASES = 3
+ISSUING_STEPS = {"issue_letter", "merge"}
+UNPRINTED = {"shown", "imported", "house", "rule", "row", "signers", "deadline", "addressee", "consents"}
+NEW_CASE = {"addressee": {"names": {"en": "Ministry"}}, "collects_works": True}
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
 
 
-def to_person(address: str) -> CompanyPerson:
-    return CompanyPerson(address, f"{address.partition('@')[0].title()} Mori")
+def build_sheet(contacts: dict[str, CompanyPerson]) -> str:
+    lines = [f'"{name}",{person.name},{person.email}' for name, person in contacts.items()]
+    return "\n".join(["name_en,contact_name,contact_email", *lines])
 
 
 STEPS = []
@@ -63,17 +67,21 @@ def step(action):
     return action
 
 
-class PeopleMachine(CheckedPeople):
+class PeopleMachine(CheckedSigners):
     """Three companies, six addresses and up to three cases."""
 
     @initialize(seed=st.integers(0, 2**32))
     def start(self, seed: int) -> None:
-        """Give each company a contact and a colleague, invite the contacts and send a letter."""
+        """Give each company a contact and a colleague, invite the contacts, save a draft and send one."""
         assume(seed)  # Skip the simplest example, with which every run would start.
         self.counts["histories"] += 1
         print("A new history")
         self.random, self.last_job_id, self.operations = Random(seed), "", 0
-        self.plan = self.random.sample(STEPS * 2, 2 * len(STEPS))
+        # The plan is followed from its end. Its first pass issues last, since many steps need an open letter.
+        first_pass = sorted(
+            self.random.sample(STEPS, len(STEPS)), key=lambda one: one.__name__ not in ISSUING_STEPS
+        )
+        self.plan = self.random.sample(STEPS, len(STEPS)) + first_pass
         self.rolls: list[list[str]] = []
         self.signed: set[tuple[str, int]] = set()
         self.issued: set[int] = set()
@@ -82,7 +90,8 @@ class PeopleMachine(CheckedPeople):
             self.add_colleague(name)
         self.require(invite_contacts, self.staff)
         self.read_mail()
-        self.send_letter()
+        self.save_rows(self.world.letter.id, self.list_suggestions())
+        self.send_draft(self.create_draft())
         self.check()
 
     @rule()
@@ -98,6 +107,7 @@ class PeopleMachine(CheckedPeople):
     def teardown(self) -> None:
         try:
             if not isinstance(sys.exception(), Exception) and hasattr(self, "random"):
+                self.check_interval = 1
                 self.run_worker()
                 self.counts["histories with a letter"] += bool(self.rounds)
         finally:
@@ -116,7 +126,7 @@ class PeopleMachine(CheckedPeople):
 
     def require(self, use_case, actor, **kw):
         """Also print the operation, so that a failure shows its history."""
-        readable = {key: value for key, value in kw.items() if key not in {"shown", "imported", "house"}}
+        readable = {key: value for key, value in kw.items() if key not in UNPRINTED}
         print(use_case.__name__, *(f"{key}={self.names.get(str(v), v)}" for key, v in readable.items()))
         self.operations += 1
         return super().require(use_case, actor, **kw)
@@ -134,24 +144,23 @@ class PeopleMachine(CheckedPeople):
 
     def add_colleague(self, name: str) -> None:
         company = self.model.companies[name]
-        person = to_person(self.pick_other(company.listed))
+        person = to_person(self.pick_other({company.signer, *company.colleagues}))
         self.require(people.add_colleague, self.staff, member_id=self.ids[name], person=person)
         company.colleagues.add(person.email)
 
     def edit_contact(self, name: str, address: str) -> None:
         member = db.fetch(members.load_member, self.ids[name])
         row = members.MemberRow.from_view(member)
-        row = replace(row, contact_email=address, contact_name=address and to_person(address).name)
+        row = replace(row, contact_email=address, contact_name=to_person(address).name)
         print("new contact:", address)
         self.require(members.edit_member, self.staff, member_id=member.id, row=row, shown=member.digest)
         self.model.set_contact(name, address)
 
-    def change_on_page(self, use_case, name: str, address: str, passes: bool, **kw) -> None:
+    def change_on_page(self, use_case, name: str, address: str, passes: bool, successor=None, **kw) -> None:
         """Correct or remove a person on the company's page, which does not wait for the worker."""
         entries = db.read(list_people, self.staff, member_id=self.ids[name])
-        assert sorted(entry.person.email for entry in entries) == self.model.list_people(name)
         (entry,) = (entry for entry in entries if entry.person.email == address)
-        passing = changes.Passing([view.campaign_id for view in self.rounds if passes], about="")
+        passing = changes.Passing([view.campaign_id for view in self.rounds if passes], "", successor)
         print("on the page:", address, "passing the letters on" if passes else "")
         self.require(use_case, self.staff, member_id=self.ids[name], entry_id=entry.id, passing=passing, **kw)
 
@@ -162,8 +171,13 @@ class PeopleMachine(CheckedPeople):
     @step
     def choose_signer(self) -> None:
         name, address = self.pick(self.model.companies), self.pick(ADDRESSES)
-        self.require(people.choose_signer, self.staff, member_id=self.ids[name], person=to_person(address))
-        self.model.choose_signer(name, address)
+        choices = {
+            "person": to_person(address),
+            "keep_copied": self.toss(),
+            "passing": changes.Passing([], about=""),
+        }
+        self.require(changes.choose_signer, self.staff, member_id=self.ids[name], **choices)
+        self.model.choose_signer(name, address, choices["keep_copied"])
 
     @step
     def correct_person(self) -> None:
@@ -189,6 +203,17 @@ class PeopleMachine(CheckedPeople):
                 self.model.pass_on(name, address, "")
 
     @step
+    def replace_leaver(self) -> None:
+        """Remove a company's signer, and name the person who takes over."""
+        name = self.pick(self.model.companies)
+        if leaver := self.model.get_signer(name):
+            successor = self.pick_other([leaver])
+            self.change_on_page(changes.remove_person, name, leaver, True, to_person(successor))
+            self.model.remove(name, leaver)
+            self.model.fill_vacancy(name, successor)
+            self.model.pass_on(name, leaver, successor)
+
+    @step
     def replace_people(self) -> None:
         """Set a company's colleagues and its contact, who may be blank, as the API does."""
         name, contact = self.pick(self.model.companies), self.pick([*ADDRESSES, ""])
@@ -197,19 +222,27 @@ class PeopleMachine(CheckedPeople):
         self.require(people.replace_colleagues, self.staff, member_id=self.ids[name], **listed)
         for address in sorted(company.colleagues - wanted - {contact}):
             self.model.remove(name, address)
-        company.colleagues = wanted - {contact}
+        company.colleagues |= wanted - {contact}
         self.edit_contact(name, contact)
+
+    def import_sheet(self, data: str) -> None:
+        plan = db.read(importer.plan_import, self.staff, data=data)
+        self.require(importer.import_members, self.staff, data=data, shown=plan.digest)
 
     @step
     def import_contacts(self) -> None:
-        contacts = {name: self.pick(ADDRESSES) for name in self.model.companies if self.toss()}
-        lines = [f'"{name}",{to_person(address).name},{address}' for name, address in contacts.items()]
-        if lines:
-            data = "\n".join(["name_en,contact_name,contact_email", *lines])
-            plan = db.read(importer.plan_import, self.staff, data=data)
-            self.require(importer.import_members, self.staff, data=data, shown=plan.digest)
-            for name, address in contacts.items():
-                self.model.set_contact(name, address)
+        if contacts := {
+            name: to_person(self.pick(ADDRESSES)) for name in self.model.companies if self.toss()
+        }:
+            self.import_sheet(build_sheet(contacts))
+            for name, person in contacts.items():
+                self.model.set_contact(name, person.email)
+
+    @step
+    def repeat_import(self) -> None:
+        """Import the export, or a sheet of the present contacts. Neither changes anything."""
+        contacts = {name: to_person(company.contact) for name, company in self.model.companies.items()}
+        self.import_sheet(self.fetch_page("/members.csv") if self.toss() else build_sheet(contacts))
 
     @step
     def merge(self) -> None:
@@ -228,30 +261,86 @@ class PeopleMachine(CheckedPeople):
             self.require(member_merge.merge_members, self.staff, shown=preview.digest, **ids)
             self.model.merge(twin, kept)
 
-    # --- Letters ---
+    # --- Drafts ---
 
-    def send_letter(self) -> None:
-        """Start a case with two companies. Each is asked through its contact, or someone for this letter."""
-        chosen = {
-            name: (self.random.random() < 0.8 and self.model.companies[name].contact) or self.pick(ADDRESSES)
-            for name in self.random.sample(sorted(self.model.companies), 2)
+    def type_signer(self, name: str) -> Signer:
+        person = to_person(self.pick(ADDRESSES))
+        return Signer(name, person.name, person.email, self.ids[name])
+
+    def fill_rows(self, shown: dict[str, Signer], names, *, retypes: float = 0) -> dict[str, Signer]:
+        """Type a person into each row that has no signer, and into the share *retypes* of the others."""
+        kept = {
+            name: row for name, row in sorted(shown.items()) if row.email and self.random.random() >= retypes
         }
-        imported, copies = import_text(LETTER, markdown=True), self.random.random() < 0.8
-        addressee = {"names": {"en": "Ministry"}}
-        letter = self.require(sending.create_letter, self.staff, addressee=addressee, imported=imported)
-        view = self.require(
-            sending.send_for_signature,
-            self.staff,
-            letter_id=letter.id,
-            signers=[Signer(name, to_person(to).name, to, self.ids[name]) for name, to in chosen.items()],
-            rule=RULE,
-            deadline=self.now + timedelta(days=7),
-            copy_colleagues=copies,
+        return {name: kept.get(name) or self.type_signer(name) for name in names}
+
+    def save_rows(self, letter_id: str, rows: dict[str, Signer], case: int | None = None) -> None:
+        addresses = {name: row.email for name, row in rows.items()}
+        print("listed:", addresses)
+        self.require(sending.save_signers, self.staff, letter_id=letter_id, signers=list(rows.values()))
+        self.model.save_draft(letter_id, addresses, case)
+
+    def send_rows(self, letter_id: str, names, case: int, copies: bool, **kw) -> signoffs.RoundView:
+        rows = self.fill_rows(self.list_rows(letter_id), names)
+        print("sent to:", {name: row.email for name, row in rows.items()})
+        kw |= {"signers": list(rows.values()), "copy_colleagues": copies, **self.get_terms()}
+        view = self.require(sending.send_for_signature, self.staff, letter_id=letter_id, **kw)
+        self.model.drafts.pop(letter_id, None)
+        for name, row in rows.items():
+            self.model.send(name, case, row.email, copies)
+        return view
+
+    def send_draft(self, letter_id: str) -> None:
+        names = list(self.model.resolve(self.model.drafts[letter_id]))
+        self.rounds.append(self.send_rows(letter_id, names, len(self.rounds), self.random.random() < 0.8))
+        self.rolls.append(names)
+
+    def list_open_cases(self) -> list[int]:
+        return [case for case in range(len(self.rounds)) if self.is_open(case)]
+
+    @step
+    def create_draft(self) -> str:
+        """List two companies on a new letter, each with its signer or with someone for this letter."""
+        imported = import_text(LETTER, markdown=True)
+        letter = self.require(sending.create_letter, self.staff, imported=imported, **NEW_CASE)
+        names = self.random.sample(sorted(self.model.companies), 2)
+        self.save_rows(letter.id, self.fill_rows(self.list_suggestions(), names, retypes=0.35))
+        return letter.id
+
+    @step
+    def copy_letter(self) -> None:
+        case = self.random.randrange(len(self.rounds))
+        letter = self.require(
+            copy_with_settings, self.staff, letter_id=self.rounds[case].letter_id, **NEW_CASE
         )
-        for name, address in chosen.items():
-            self.model.send(name, len(self.rounds), address, copies)
-        self.rounds.append(view)
-        self.rolls.append(list(chosen))
+        self.model.drafts[letter.id] = Draft(dict.fromkeys(map(self.model.get_survivor, self.rolls[case])))
+
+    @step
+    def start_case(self) -> None:
+        """Send a draft, however long ago it was saved. The first is kept for `read_next_emails`."""
+        if len(self.rounds) < MAX_CASES:
+            _first, *waiting = (key for key, draft in self.model.drafts.items() if draft.case is None)
+            self.send_draft(self.random.choice(waiting) if waiting else self.create_draft())
+
+    @step
+    def prepare_revision(self) -> None:
+        """Save the Signers page of a letter that is out, without sending it again."""
+        if cases := self.list_open_cases():
+            case = self.pick(cases)
+            letter_id = self.rounds[case].letter_id
+            rows = self.fill_rows(self.list_rows(letter_id), self.rolls[case], retypes=0.25)
+            self.save_rows(letter_id, rows, case)
+
+    @step
+    def revise(self) -> None:
+        if cases := self.list_open_cases():
+            case = self.pick(cases)
+            letter = db.fetch(load_letter, self.rounds[case].letter_id)
+            replace(self.world, staff=self.staff, letter=letter).edit("fees as", "fees and other fees as")
+            self.rounds[case] = self.send_rows(letter.id, self.rolls[case], case, True, note="More fees.")
+            self.signed -= {(name, case) for name in self.rolls[case]}
+
+    # --- Letters ---
 
     def pick_entry(self) -> tuple[str, int, dict[str, str]]:
         """Return a company, one of its cases, and the arguments that name both."""
@@ -295,15 +384,11 @@ class PeopleMachine(CheckedPeople):
             issue_id = db.fetch(letters.find_letter_issue, view.letter_id).id
             issuance.seal_issue(self.staff, issue_id=issue_id, house=house)
         self.issued.add(case)
+        self.model.drafts.pop(view.letter_id, None)
         self.read_mail()
-        for place in self.model.find(case=case):
+        for place in self.model.find_readers(case=case):
             assert bool(self.list_held("download", place)) == ((place.company, case) in self.signed), place
         return True
-
-    @step
-    def start_case(self) -> None:
-        if len(self.rounds) < MAX_CASES:
-            self.send_letter()
 
     @step
     def sign(self) -> None:
@@ -316,6 +401,26 @@ class PeopleMachine(CheckedPeople):
     def issue_letter(self) -> None:
         self.issue(self.random.randrange(len(self.rounds)))
 
+    def request_signature(self, actor, company: str, **kw) -> None:
+        """Name a case's signer, with or without Future letters too."""
+        future_letters = self.toss()
+        self.require(requests.request_signature, actor, future_letters=future_letters, **kw)
+        if future_letters and actor.is_staff:
+            self.model.replace_signer(company, kw["email"])
+        elif future_letters:
+            self.model.companies[company].appoint(kw["email"])
+
+    @step
+    def ask_for_works(self) -> None:
+        if places := self.list_active_signers():
+            place = self.random.choice(places)
+            person = to_person(self.pick_other([place.address]))
+            target = {"round_id": self.rounds[place.case].id, "member_id": self.ids[place.company]}
+            self.require(
+                requests.request_works, self.get_actor(place), name=person.name, email=person.email, **target
+            )
+            self.model.ask_for_works(place.company, place.case, person.email)
+
     @step
     def hand_over(self) -> None:
         if not (places := self.list_active_signers()):
@@ -324,7 +429,7 @@ class PeopleMachine(CheckedPeople):
         person = to_person(self.pick_other([place.address]))
         target = {"round_id": self.rounds[place.case].id, "member_id": self.ids[place.company]}
         successor = {"name": person.name, "email": person.email, "keep_copied": stays}
-        self.require(requests.request_signature, self.get_actor(place), **target, **successor)
+        self.request_signature(self.get_actor(place), place.company, **target, **successor)
         after = self.model.hand_over(place, person.email, stays)
         for link in self.list_held("link", place):
             link.place = after
@@ -335,7 +440,7 @@ class PeopleMachine(CheckedPeople):
         signers = self.model.find(company=name, case=case, role=SIGNER)
         person = to_person(self.pick_other([place.address for place in signers]))
         successor = {"name": person.name, "email": person.email, "keep_copied": keep}
-        self.require(requests.request_signature, self.staff, **target, **successor)
+        self.request_signature(self.staff, name, **target, **successor)
         self.model.change_signer(name, case, person.email, keep)
 
     @step

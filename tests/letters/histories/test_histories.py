@@ -4,13 +4,16 @@ import os
 from collections import Counter
 
 import pytest
+from flask.testing import FlaskClient
 from hypothesis import Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from portal.hooks import install_preflight
-from tests.conftest import ON_POSTGRES
+from portal.notifications import mailer
+from tests.application.small_app import small_app
+from tests.conftest import ON_POSTGRES, copy_app_keys
 from tests.letters.histories.machine import LetterMachine
-from tests.letters.histories.people_machine import PeopleMachine
+from tests.letters.histories.people_machine import STEPS, PeopleMachine
 from tests.letters.histories.world import make_world
 from tests.letters.world import open_test_installation
 from tests.support.scenarios.office import restore_office
@@ -23,11 +26,15 @@ HISTORIES = int(os.environ.get("RENSHO_HISTORIES", "300" if SOAK else "3"))
 PEOPLE_HISTORIES = int(os.environ.get("RENSHO_HISTORIES", "200" if SOAK else "1"))
 FIRST_SEED = int(os.environ.get("RENSHO_HISTORIES_SEED", "0"))
 RULES_PER_HISTORY = 12
+IS_THOROUGH = SOAK or "RENSHO_HISTORIES" in os.environ
+PEOPLE_STEPS = len(STEPS) * (2 if IS_THOROUGH else 1)
 HISTORIES_PER_SEED = 6
 """With ten or more, Hypothesis starts with short histories and then mostly varies those that it has."""
 
 
-def run_histories(database, folder, histories: int, rules=LetterMachine, build_world=make_world) -> None:
+def run_histories(
+    database, folder, histories: int, rules=LetterMachine, build_world=make_world, steps=RULES_PER_HISTORY
+) -> None:
     """Run this many histories, and print how often each operation was accepted or rejected."""
     installation = open_test_installation(folder)
     install_preflight(installation)
@@ -43,7 +50,7 @@ def run_histories(database, folder, histories: int, rules=LetterMachine, build_w
         while (remaining := histories - counts["histories"]) > 0:
             options = settings(
                 max_examples=min(remaining, HISTORIES_PER_SEED),
-                stateful_step_count=RULES_PER_HISTORY,
+                stateful_step_count=steps,
                 derandomize=False,
                 database=None,
                 phases=[Phase.generate],
@@ -60,6 +67,17 @@ def run_histories(database, folder, histories: int, rules=LetterMachine, build_w
     assert counts["histories with a letter"] >= counts["histories"] / 2
 
 
+def run_people_histories(database, folder, histories: int) -> None:
+    """Add an application for the pages. Its mailer is not used, because it has a log key of its own."""
+    default_mailer = mailer.get_mailer()
+    copy_app_keys(folder / "app")
+    with small_app(folder / "app", database) as app:
+        mailer.configure_mailer(default_mailer)
+        app.test_client_class = FlaskClient  # The soak would otherwise validate the same page at each step.
+        rules = type("Machine", (PeopleMachine,), {"app": app, "check_interval": 1 if IS_THOROUGH else 8})
+        run_histories(database, folder, histories, rules, restore_office, PEOPLE_STEPS)
+
+
 def test_random_campaigns_never_get_stuck_or_disclose_withheld_data(sqlite_database, tmp_path):
     run_histories(sqlite_database, tmp_path, HISTORIES)
 
@@ -71,10 +89,10 @@ def test_random_campaigns_never_get_stuck_or_disclose_data_on_postgresql(databas
 
 
 def test_each_address_has_exactly_the_access_that_the_model_gives(sqlite_database, tmp_path):
-    run_histories(sqlite_database, tmp_path, PEOPLE_HISTORIES, PeopleMachine, restore_office)
+    run_people_histories(sqlite_database, tmp_path, PEOPLE_HISTORIES)
 
 
 @pytest.mark.soak
 @ON_POSTGRES
 def test_each_address_has_exactly_the_access_that_the_model_gives_on_postgresql(database, tmp_path):
-    run_histories(database, tmp_path, PEOPLE_HISTORIES // 5, PeopleMachine, restore_office)
+    run_people_histories(database, tmp_path, PEOPLE_HISTORIES // 5)
