@@ -32,6 +32,7 @@ from portal.sending.references import build_rows, look_up_signers, resolve_rows
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.history import list_asked_in_case
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import build_roll
@@ -197,6 +198,7 @@ def _list_continuing_members(session: Session, letter: drafting.LetterView) -> s
     participants = {
         line.member_id for line in build_roll(session, letter, include_invited=True, also=survivors)
     }
+    continuing &= list_asked_in_case(session, letter.campaign_id)  # The others answer with their accounts.
     return {merged.get(key, key) for key in continuing} & participants
 
 

@@ -5,7 +5,7 @@ A row refers to its company's signer until the letter is sent, unless staff type
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -98,30 +98,30 @@ def _make_reference(row: PlannedSigner, signer: Signer) -> None:
 def resolve_rows(session: Session, letter_id: str, rows: Sequence[PlannedSigner]) -> Iterator[Signer]:
     """Yield the person that each row now stands for. A typed one who was since removed leaves it empty."""
     current = look_up_signers(session, letter_id, {row.picked_id for row in rows if row.picked_id})
-    dismissals = _group_by_address(map_former_signers(session))
+    dismissals = _map_dismissals(session, letter_id, rows[0].saved_id)
     for row in rows:
         signer = Signer(row.company, member_id=row.picked_id, **get_signer_fields(row))
         if row.is_reference and row.picked_id:
             signer = current[row.picked_id]
             if row.name == signer.name:
                 signer = replace(signer, **{key: value for key in _DETAILS if (value := getattr(row, key))})
-        elif _was_dismissed(session, signer, row.saved_id, dismissals.get(address_key(row.email), ())):
+        elif _is_of_members(session, signer, dismissals.get(address_key(row.email), ())):
             signer = replace(signer, **_NOBODY)
         yield replace(signer, company=row.company, is_new=row.is_new, company_reading=row.company_reading)
 
 
-def _group_by_address(dismissals: Mapping[tuple[str, str], str]) -> dict[str, list[tuple[str, str]]]:
-    grouped: dict[str, list[tuple[str, str]]] = {}
-    for (member_id, key), dismissal_id in dismissals.items():
-        grouped.setdefault(key, []).append((member_id, dismissal_id))
-    return grouped
+def _map_dismissals(session: Session, letter_id: str, saved_id: str | None) -> dict[str, list[str]]:
+    """Return the ids of the members that have removed or replaced each address since the list was saved."""
+    pairs = history.list_ended_in_case(session, load_letter(session, letter_id).campaign_id, saved_id)
+    pairs |= {pair for pair, at_id in map_former_signers(session).items() if at_id > (saved_id or "")}
+    member_ids: dict[str, list[str]] = {}
+    for member_id, key in pairs:
+        member_ids.setdefault(key, []).append(member_id)
+    return member_ids
 
 
-def _was_dismissed(
-    session: Session, signer: Signer, saved_id: str | None, dismissals: Iterable[tuple[str, str]]
-) -> bool:
-    """Return True if the signer's company is among those that dismissed the address after *saved_id*."""
-    member_ids = [member_id for member_id, dismissal_id in dismissals if dismissal_id > (saved_id or "")]
+def _is_of_members(session: Session, signer: Signer, member_ids: Collection[str]) -> bool:
+    """Return True if the signer's company, which may be known only by name, is one of these members."""
     if signer.member_id or not member_ids:
         return signer.member_id in member_ids
     return any(list_possible_members(members.load_members(session, member_ids).values(), [signer]))

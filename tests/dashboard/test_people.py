@@ -99,7 +99,7 @@ def test_removing_a_signer_needs_a_choice(app, vote, kana):
     edit(app, vote, "remove", EMAIL, successor="nobody")
     assert not can_open(app, vote, kana)
     assert change(vote, members.get_member).contact_email == ""
-    assert not any(entry.is_signer or entry.cases for entry in entries(vote).values())
+    assert all(entry.seat and not entry.cases for entry in entries(vote).values())
 
 
 def test_removed_signers_successor_gets_the_place_and_the_letter(app, vote, kana):

@@ -12,6 +12,7 @@ from portal.campaigns import service as campaigns
 from portal.dashboard import member_merge
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
+from portal.members.privacy import erase_person
 from portal.rehearsal.scenario import publish_working_copy
 from portal.sending import service as sending
 from portal.sending.copies import copy_with_settings
@@ -20,7 +21,6 @@ from portal.sending.signer_table import SignerTable
 from portal.sending.signers import read_signer_table
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.privacy import erase_signer
 from tests.drafting.letters import FINISHED
 from tests.sending.link_visitor import JANE, YAMADA, Visitor
 from tests.sending.review_page import press
@@ -117,7 +117,8 @@ def test_replaced_signer_does_not_return_through_an_older_case(office_on_each_da
     appoint(second, "Bob Ray", BOB)
     appoint(office, "Jane Smith", JANE)  # Only renews her link to the first letter.
     assert list_emails(copy(office)) == {BOB}
-    db.run(erase_signer, office.staff, emails=[BOB], name="Erased", instead="x@erased.invalid")
+    erased = {"emails": [BOB], "name": "Erased", "instead": "x@erased.invalid"}
+    db.run(lambda session, _: erase_person(session, person_id="", signed=True, **erased), office.staff)
     assert list_emails(copy(office)) == {"legal@acme.example"}
 
 
@@ -224,26 +225,14 @@ def test_options_about_the_recipient_are_copied_only_for_the_same_one(office, na
     )
 
 
-def test_review_warns_of_a_planned_signer_who_was_replaced_elsewhere(site, office):
-    office.send()
-    path = site.app.url_map.bind("").build("sending.review", {"letter_id": copy(office).letter.id})
-    assert "no longer the current signer" not in site.get(office.staff, path)
-    appoint(office, "Bob Ray", BOB)
-    assert f"({JANE}) is no longer the current signer" in site.get(office.staff, path)
-
-
-def test_review_warns_that_an_outgoing_signer_keeps_other_letters(site, office):
+def test_review_warns_only_if_a_replaced_signer_is_typed_again(site, office):
     office.send()
     letter_id = copy(office).letter.id
     path = f"/drafts/{letter_id}/review"
-    assert "can still act for" not in site.get(office.staff, path)
-    signers = read_signer_table(f"Company,Name,Email\nAcme,Bob Ray,{BOB}").signers
-    db.run(sending.save_signers, office.staff, letter_id=letter_id, signers=signers)
-    page = site.get(office.staff, path)
-    assert "Jane Smith can still act for Acme, Inc." in page
-    assert f"/drafts/{office.letter.id}/signers/{office.members['Acme, Inc.']}" in page
     appoint(office, "Bob Ray", BOB)
-    assert "can still act for" not in site.get(office.staff, path)
+    assert JANE not in site.get(office.staff, path)
+    db.run(sending.save_signers, office.staff, letter_id=letter_id, signers=TITLED)
+    assert f"({JANE}) is no longer the current signer" in site.get(office.staff, path)
 
 
 def test_retitling_locks_the_campaign_first(office):

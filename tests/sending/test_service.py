@@ -217,9 +217,10 @@ def test_sending_to_more_signers_than_the_limit_is_rejected(office):
 )
 def test_planned_signer_takes_details_given_on_joining_later(office, name, email, expected):
     def plan_and_invite(session, act):
-        drafts.store_signers(session, office.letter.id, [Signer("Acme", name, email, title="CEO")])
         member = session.get(Member, office.members["Acme, Inc."])
         member.contact_name = "Mary Kelly"
+        signers = [Signer("Acme", name, email, title="CEO")]
+        drafts.save_signers(session, office.staff, letter_id=office.letter.id, signers=signers)
         (sent,) = invite_contacts(session, act, member_ids=[member.id])
         session.get(Invitation, sent.id).token_hash = hash_token("k" * 43)
 

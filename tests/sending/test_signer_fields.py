@@ -43,7 +43,10 @@ def test_tables_have_every_field(model):
 
 @pytest.mark.parametrize(
     ("cls", "others"),
-    [(Signer, {"company", "company_reading", "member_id", "place", "is_new"}), (Invitee, {"member_id"})],
+    [
+        (Signer, {"company", "company_reading", "member_id", "place", "is_new", "suggested"}),
+        (Invitee, {"member_id"}),
+    ],
 )
 def test_classes_have_exactly_the_declared_fields(cls, others):
     assert inspect.signature(cls).parameters.keys() - others == set(SIGNER_FIELDS)

@@ -6,7 +6,6 @@ import lxml.html
 import pytest
 
 from portal import db
-from portal._deprecated.inferred_signers import get_current_signers
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.sending import service as sending
@@ -44,14 +43,6 @@ def test_change_signer_covers_the_ticked_cases_of_the_same_address(app, office, 
     sent = [db.read(requests.list_letter_requests, office.staff, letter_id=view.id) for view in letters]
     assert [signers[acme].email for signers in sent] == [BOB if is_ticked else JANE, EVE, BOB]
     assert ("Harbour fees" in jane.open(jane.link).text) is not is_ticked
-
-
-@pytest.mark.parametrize(("listed", "expected"), [(JANE, BOB), (EVE, EVE)])
-def test_discarded_draft_reinstates_no_former_signer(office_on_each_database, listed, expected):
-    office = office_on_each_database
-    *_, last = (circulate_new(office, email) for email in (JANE, BOB, listed))
-    db.run(signoffs.abandon_letter, office.staff, letter_id=last.id)
-    assert [signer.email for signer in db.fetch(get_current_signers, None).values()] == [expected]
 
 
 @pytest.mark.parametrize("recipient", ["", "Port Authority"])

@@ -60,14 +60,16 @@ def is_company_signer(session: Session, member_id: str, email: str) -> bool:
     return signer is not None and address_key(signer.email) == address_key(email)
 
 
-def appoint_signer(session: Session, act: Actor, member_id: str, person: CompanyPerson) -> None:
+def appoint_signer(
+    session: Session, act: Actor, member_id: str, person: CompanyPerson, *, dismiss: bool = True
+) -> None:
     """Make *person* the signer of the member's future letters, without changing its contact or any access.
 
-    A signer whom staff replace does not sign again by default. One who hands over may.
+    With *dismiss*, the former signer does not sign again by default.
     """
     member = db.lock_row(session, Member, member_id)
     former = find_company_signer(session, member_id)
-    if former and act.is_staff:
+    if former and dismiss:
         dismiss_signer(session, member_id, former.email)
     store_signer(session, member, person)
     log.append(session, act, "members:signer:appointed", member_id, {})

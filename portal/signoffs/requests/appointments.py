@@ -13,6 +13,7 @@ from portal.members.contacts import clear_initial_contact
 from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.invitations.signers import is_supporter
 from portal.members.member_merge import map_merged_ids
+from portal.members.people.appointments import dismiss_signer
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.signers import appoint_signer, get_company_signers
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
@@ -34,11 +35,13 @@ def appoint_as_chosen(
             continue
         is_chosen = chosen is None or row.member_id in chosen or (signer is None and act.is_staff)
         if is_chosen and not is_supporter(session, company_id):
-            appoint_signer(session, act, company_id, CompanyPerson(row.email, row.name, row.title))
+            person = CompanyPerson(row.email, row.name, row.title)
+            appoint_signer(session, act, company_id, person, dismiss=act.is_staff and chosen is not None)
 
 
-def clear_replaced_contact(session: Session, act: Actor, old: SignatureRequest) -> None:
-    """Remove a replaced signer as the contact of a member that was created by asking them."""
+def dismiss_replaced(session: Session, act: Actor, old: SignatureRequest) -> None:
+    """Dismiss a replaced signer, who also stops being the contact of a member created by asking them."""
+    dismiss_signer(session, old.member_id, old.email)
     sent = sa.select(SignatureLink.sent_at).join(SignatureRequest).filter_by(email_key=old.email_key)
     clear_initial_contact(session, old.member_id, old.email, sent)
     revoke_outdated_invitations(session, act, old.member_id)

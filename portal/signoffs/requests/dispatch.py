@@ -194,7 +194,7 @@ def _appoint(
             candidates.append(row)
         for old in holders:
             if mailing.appoint is None and act.is_staff and old.email_key != row.email_key:
-                appointments.clear_replaced_contact(session, act, old)
+                appointments.dismiss_replaced(session, act, old)
     appointments.appoint_as_chosen(session, act, candidates, mailing.appoint)
 
 

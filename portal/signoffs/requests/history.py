@@ -45,15 +45,25 @@ def map_last_languages(session: Session, member_ids: Collection[str]) -> dict[tu
     return {(row.member_id, row.email_key): row.language for row in _list_requests(session, member_ids)}
 
 
-def list_ended_in_case(session: Session, campaign_id: str) -> set[tuple[str, str]]:
+def list_asked_in_case(session: Session, campaign_id: str) -> set[str]:
+    """Return the ids of the members that have had a signer in the case."""
+    query = sa.select(SignatureRequest.member_id).filter_by(for_works=False)
+    return set(session.scalars(query.where(is_for_case(campaign_id))))
+
+
+def list_ended_in_case(
+    session: Session, campaign_id: str, since_id: str | None = None
+) -> set[tuple[str, str]]:
     """Return the member id and `address_key` of those who lost the case as signers, and are not copied on it.
 
     They do not return to it by default. Someone who was removed from the company and listed again may.
+    With *since_id*, only those count who were asked after that id was generated.
     """
     row = SignatureRequest
     people = sa.select(row.member_id, row.email_key).where(is_for_case(campaign_id), ~HAS_ENDED)
     remaining = people.where(row.revoked_at.is_(None), ~row.for_works | row.is_copy)
-    ended = session.execute(people.where(~row.for_works).except_(remaining))
+    asked = people.where(~row.for_works, row.id > since_id if since_id else sa.true())
+    ended = session.execute(asked.except_(remaining))
     return {(member_id, key) for member_id, key in ended}
 
 

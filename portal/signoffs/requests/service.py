@@ -417,7 +417,7 @@ def _lock_current(
 def _to_views(session: Session, rows: Iterable[SignatureRequest]) -> dict[str, SignatureRequestView]:
     """Return the views by member id. A later row replaces an earlier one."""
     latest = {row.member_id: row for row in rows}
-    senders = identity.get_people(session, {row.sent_by for row in latest.values() if row.sent_by})
+    senders = links.get_sender_names(session, latest.values())
     return {
         member_id: SignatureRequestView(
             id=row.id,
@@ -429,7 +429,7 @@ def _to_views(session: Session, rows: Iterable[SignatureRequest]) -> dict[str, S
             message=row.message,
             title=row.title,
             sent_at=row.sent_at,
-            sent_by_name=senders[row.sent_by].name if row.sent_by else "",
+            sent_by_name=senders[row.id],
             for_works=is_only_for_works(row),
             is_copy=row.is_copy,
             comments_due=row.comments_due,

@@ -11,6 +11,7 @@ from portal.core.errors import Forbidden, RateLimitExceeded, ValidationError
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.members.models import Member
+from portal.members.people.appointments import clear_appointee
 from portal.signoffs.requests import grants, links, mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
@@ -163,6 +164,7 @@ def test_no_code_for_revoked_signer_or_former_members_contact(vote):
 
 def test_colleague_who_provides_works_gets_no_code(vote):
     send_request(vote)
+    db.run(lambda session, _: clear_appointee(session, vote.member_ids[0], EMAIL), vote.staff)
     update(SignatureRequest, for_works=True)
     assert ask()["code"] is None
 
