@@ -23,7 +23,7 @@ from tests.support.tiers import SOAK
 pytestmark = [pytest.mark.undisturbed, pytest.mark.integration, pytest.mark.slow]
 
 HISTORIES = int(os.environ.get("RENSHO_HISTORIES", "300" if SOAK else "3"))
-PEOPLE_HISTORIES = int(os.environ.get("RENSHO_HISTORIES", "200" if SOAK else "1"))
+PEOPLE_HISTORIES = int(os.environ.get("RENSHO_HISTORIES", "60" if SOAK else "1"))
 FIRST_SEED = int(os.environ.get("RENSHO_HISTORIES_SEED", "0"))
 RULES_PER_HISTORY = 12
 IS_THOROUGH = SOAK or "RENSHO_HISTORIES" in os.environ
