@@ -125,9 +125,10 @@ def _build_row(session: Session, act: Actor, stage: Stage, *, asks_mandate: bool
         mandate = _find_mandate_task(session, act, stage.campaign_id) if asks_mandate else None
         return _describe_issued(act, replace(row, task=mandate), view, issued)
     ballot = signoffs.get_own_ballot(session, act, view)
-    return replace(
-        row, status=_describe_ballot(ballot, act.at), task=_find_signing_task(session, act, stage, ballot)
-    )
+    status = _describe_ballot(ballot, act.at)
+    if act.grant and not act.may(Permission.signoff_place) and status is None:
+        return replace(row, status=msg("Waiting for your company’s signer."))
+    return replace(row, status=status, task=_find_signing_task(session, act, stage, ballot))
 
 
 def _describe_issued(act: Actor, row: _Row, view: signoffs.RoundView, issued: SignerSummary) -> _Row:

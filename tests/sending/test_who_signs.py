@@ -1,5 +1,7 @@
 """Who signs a letter, and the company's next one, after its people change."""
 
+import io
+
 import lxml.html
 import pytest
 
@@ -11,7 +13,7 @@ from portal.members.people.colleagues import get_person_entry_id, list_colleague
 from portal.members.people.signers import find_company_signer
 from portal.sending import service as sending
 from portal.signoffs.requests import service as requests
-from tests.sending.link_visitor import Visitor, letter, read_mail, revise
+from tests.sending.link_visitor import Visitor, find_last, letter, read_mail, revise
 from tests.sending.review_page import click
 from tests.support.sessions import client_for
 from tests.support.signing import read_submission
@@ -187,3 +189,32 @@ def test_new_contact_ends_the_earlier_ones_access_after_a_blank(staff):
     assert staff.signers == (IDA, None)
     staff.put_contact(BO, "Bo Ek")
     assert staff.signers == (None, BO)  # The worker passes the letter on.
+
+
+def test_promoted_colleague_keeps_their_link_and_is_not_copied_once_replaced(app, staff):
+    staff.edit("new", BO, email=BO)
+    staff.plan().send()
+    colleague = Visitor(app, BO)
+    staff.change_signer(BO)
+    assert "Approve and sign" in colleague.open(colleague.link).text
+    staff.change_signer(CY)
+    assert (colleague.open(colleague.link).status, staff.colleagues) == (404, [])
+
+
+@pytest.mark.parametrize(("edits", "expected"), [({}, BO), ({"email-0": IDA}, IDA)])
+def test_pasted_address_that_was_corrected_is_used_only_if_typed_again(staff, edits, expected):
+    staff.edit("correct", IDA, email=BO)
+    page = staff.get(f"{staff.draft}/signers")
+    page = click(staff.client, page, "Continue", lines=f"Acme, Inc.; Ida Voss; {IDA}")
+    assert "current signer instead" in page.text
+    click(staff.client, page, "Continue", **edits)
+    assert staff.planned == expected
+
+
+def test_colleague_is_led_to_submit_a_short_list(app, staff):
+    staff.edit("new", BO, email=BO)
+    staff.plan().send()
+    page = Visitor(app, BO).press("Upload your works list")
+    file = io.BytesIO(b"Title\nCloud Station\nPaper Moon"), "works.csv"
+    page.press("Continue", email_code=find_last(BO, r"(?m)^\s*(\d{6})\s*$"), file=file)
+    assert "Submit this list" in page.text

@@ -139,15 +139,10 @@ def choose_signer(
 
 def fill_vacancy(session: Session, act: Actor, *, member_id: str, person: CompanyPerson) -> None:
     """Appoint the successor of a signer who has just been removed or replaced. Nobody else's role changes."""
-    member, colleagues = _lock_people(session, act, member_id)
-    key = address_key(person.email)
-    if key in colleagues:
-        session.delete(colleagues[key])
-        session.flush()
-    if address_key(member.contact_email or member.blanked_email) in {"", key}:
+    member, _colleagues = _lock_people(session, act, member_id)
+    if address_key(member.contact_email or member.blanked_email) in {"", address_key(person.email)}:
         _store_contact(session, act, member, person)
-    appointments.store_signer(session, member, person)
-    log.append(session, act, "members:signer:appointed", member_id, {})
+    signers.appoint_signer(session, act, member_id, person, dismiss=False)
 
 
 def replace_colleagues(

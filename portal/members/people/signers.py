@@ -12,7 +12,7 @@ from portal.audit import log
 from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.identity.people.email_addresses import address_key
-from portal.members.models import Appointee, Member
+from portal.members.models import Appointee, Colleague, Member
 from portal.members.people.appointments import dismiss_signer, map_former_signers, store_signer
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.seats.service import get_active_seats_by_member
@@ -65,11 +65,12 @@ def appoint_signer(
 ) -> None:
     """Make *person* the signer of the member's future letters, without changing its contact or any access.
 
-    With *dismiss*, the former signer does not sign again by default.
+    They stop being a colleague. With *dismiss*, the former signer does not sign again by default.
     """
     member = db.lock_row(session, Member, member_id)
     former = find_company_signer(session, member_id)
     if former and dismiss:
         dismiss_signer(session, member_id, former.email)
+    session.execute(sa.delete(Colleague).filter_by(member_id=member_id, email_key=address_key(person.email)))
     store_signer(session, member, person)
     log.append(session, act, "members:signer:appointed", member_id, {})

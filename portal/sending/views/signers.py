@@ -15,7 +15,10 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.identity.people.email_addresses import address_key
 from portal.letters import supplements
+from portal.lib.tables.schema import TableField
+from portal.members.people.appointments import map_former_signers
 from portal.sending import service
 from portal.sending.drafts import list_late_signers, list_typed_signers
 from portal.sending.matching import inspect_signers
@@ -23,7 +26,7 @@ from portal.sending.signer_table import CheckedRow, SignerTable
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, ParsedSigners, Signer
 from portal.sending.views.base import bp
 from portal.sending.views.signer_form import SignerEntries, SignersForm, read_picked
-from portal.signoffs.requests.signer_fields import SIGNER_DETAILS
+from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, get_signer_fields
 from portal.signoffs.rounds.roll import build_reachable_roll
 from portal.signoffs.sign_on.links import find_obstacle
 from portal.web.access import route
@@ -51,11 +54,15 @@ def signers(letter_id: str) -> ResponseReturnValue:
         stored = db.read(service.list_signers, act, letter_id=letter_id)
         offered = [] if stored else db.read(list_typed_signers, act, letter=letter)
         table.add(stored or offered)
-    rows = table.check(db.read(inspect_signers, act, letter, table.signers[:MAX_SIGNERS]))
+    rows = _check_table(act, letter, table)
+    if outdated := [] if form.is_legacy else _replace_former_signers(table, rows, suggestions):
+        rows = _check_table(act, letter, table)
     problems = entries.list_problems
     if len(table.signers) > MAX_SIGNERS:
         problems += (FieldError("", TOO_MANY_SIGNERS),)
-    if form.is_continuing and not (problems or form.errors or _needs_checking(form, entries, rows)):
+    if form.is_continuing and not (
+        problems or form.errors or outdated or _needs_checking(form, entries, rows)
+    ):
         try:
             saved_id = _save_signers(act, letter, table.signers)
         except ValidationError as error:
@@ -73,12 +80,9 @@ def signers(letter_id: str) -> ResponseReturnValue:
         form=form,
         problems=problems,
         offered=offered,
+        outdated=outdated,
         rows=rows,
-        detail_columns=[
-            detail.column
-            for key, detail in SIGNER_DETAILS.items()
-            if any(getattr(row.match.signer, key) for row in rows)
-        ],
+        detail_columns=_list_detail_columns(rows),
         guess_language=service.guess_language,
         pages=pages,
         page=max(1, min(request.form.get("show-page", shown_page, type=int), len(pages))),
@@ -90,6 +94,31 @@ def signers(letter_id: str) -> ResponseReturnValue:
     )
     is_rejected = problems or form.errors or (form.is_continuing and any(row.has_error for row in rows))
     return page, 422 if is_rejected else 200
+
+
+def _check_table(act: Actor, letter: drafting.LetterView, table: SignerTable) -> list[CheckedRow]:
+    return table.check(db.read(inspect_signers, act, letter, table.signers[:MAX_SIGNERS]))
+
+
+def _replace_former_signers(
+    table: SignerTable, rows: Sequence[CheckedRow], suggestions: Sequence[Signer]
+) -> list[Signer]:
+    """Put the current signer where a list names someone whom staff replaced, and return those people."""
+    former, current = db.fetch(map_former_signers), {signer.member_id: signer for signer in suggestions}
+    outdated = []
+    for entry in rows:
+        listed, signer = entry.match.signer, current.get(entry.result)
+        is_from_list = entry.row.origin and "email" not in entry.row.edits
+        is_former = (entry.result, address_key(listed.email)) in former
+        if signer and is_from_list and is_former and address_key(signer.email) != address_key(listed.email):
+            table.rows[entry.index].edits |= get_signer_fields(signer)
+            outdated.append(listed)
+    return outdated
+
+
+def _list_detail_columns(rows: Sequence[CheckedRow]) -> list[TableField]:
+    details = SIGNER_DETAILS.items()
+    return [detail.column for key, detail in details if any(getattr(row.match.signer, key) for row in rows)]
 
 
 def _list_suggestions(act: Actor, letter: drafting.LetterView) -> list[Signer]:

@@ -37,6 +37,7 @@ from portal.signoffs.requests.links import Purpose
 from portal.signoffs.requests.models import (
     HAS_ENDED,
     IS_CURRENT,
+    SignatureLink,
     SignatureRequest,
     is_for_case,
     is_for_letter,
@@ -152,6 +153,7 @@ def send_requests(
     existing = lock_case(session, act, stage.campaign_id, [invitee.member_id for invitee in invitees])
     by_purpose, new_rows = defaultdict(list), _build_requests(session, act, invitees, mailing)
     _appoint(session, act, new_rows, existing, mailing)
+    copied = {key: _list_copies(rows) for key, rows in existing.items()}
     for row in new_rows:
         in_case = existing[row.member_id]
         if not row.is_copy:
@@ -174,6 +176,8 @@ def send_requests(
         if not mailing.is_copy:
             history.recall_details(session, stage.campaign_id, rows)
         _store(session, act, rows)
+        for row in rows:
+            adopt_links(session, copied[row.member_id], row)
         links.queue_request_emails(session, act, rows, stage, signing_in=signing_in, purpose=purpose)
 
 
@@ -247,6 +251,7 @@ def replace_request(
     """Send a new request in place of the member's current ones in the case, even to the same person."""
     (row,) = _build_requests(session, act, [invitee], mailing)
     existing = lock_case(session, act, mailing.stage.campaign_id, [row.member_id])[row.member_id]
+    copied = _list_copies(existing)
     if mailing.stage.round is None:
         on_letter = (old for old in existing if old.letter_id == row.letter_id and not old.for_works)
         row.comments_due = next((old.comments_due for old in on_letter), None)
@@ -257,10 +262,22 @@ def replace_request(
     accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
     history.recall_details(session, mailing.stage.campaign_id, [row])
     _store(session, act, [row])
+    adopt_links(session, copied, row)
     if not row.for_works:
         _hand_over(session, act, existing, row)
     email_link(session, act, row)
     return row
+
+
+def _list_copies(rows: Sequence[SignatureRequest]) -> list[SignatureRequest]:
+    return [row for row in rows if row.is_copy and not row.revoked_at]
+
+
+def adopt_links(session: Session, copied: Sequence[SignatureRequest], row: SignatureRequest) -> None:
+    """Let a new signer keep the links that they held as one of the *copied* colleagues until now."""
+    for old in copied:
+        if old.email_key == row.email_key and not row.for_works:
+            session.execute(sa.update(SignatureLink).filter_by(request_id=old.id).values(request_id=row.id))
 
 
 def reissue_request(

@@ -88,9 +88,9 @@ def _pass_on(
     own = [row for row in others if row.email_key == key and not (row.revoked_at or is_only_for_works(row))]
     if (own and old.for_works) or (about is None and _needs_step_up(session, act.at, old)):
         return None
-    for row in own:
-        if row.is_copy:
-            dispatch.revoke(session, act, row)
+    copied = [row for row in own if row.is_copy]
+    for row in copied:
+        dispatch.revoke(session, act, row)
     rows = dispatch.repeat_requests(
         session,
         act,
@@ -105,6 +105,7 @@ def _pass_on(
         may_have_title=bool(person.title),
         suggested_title=person.title,
     )
+    dispatch.adopt_links(session, copied, rows[old.id])
     return rows[old.id]
 
 

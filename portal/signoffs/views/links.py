@@ -154,7 +154,7 @@ def _continue_signed_in(link_view: LinkView, form: LinkForm) -> ResponseReturnVa
     if form.task.data == LinkTask.works and form.file.data and form.validate():
         upload = WorksFileForm()
         return keep_answer(round_id, form) or respond_to_upload(
-            upload, round_id=round_id, may_skip_preview=True
+            upload, round_id=round_id, may_skip_preview=act.may(Permission.signoff_place)
         )
     if form.task.data != LinkTask.sign:
         return keep_answer(round_id, form) or _redirect_to_task(link_view, LinkTask(form.task.data))

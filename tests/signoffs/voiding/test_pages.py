@@ -95,7 +95,7 @@ def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
     )
     assert sorted(list_changes(scenario)) == ["left", "left", "removed"]
     page = site.get(scenario.officers[0], f"/rounds/{scenario.round.id}")
-    assert page.count("signed, but their access was later removed") == 1
+    assert page.count("signed, but their address was later changed or their access removed") == 1
     assert page.count("is no longer a signer for") == 2
 
 
