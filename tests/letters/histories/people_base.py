@@ -212,6 +212,8 @@ class CheckedPeople(History):
 
     def check_credentials(self, credentials: list[Credential]) -> None:
         for held in credentials:
+            while held.kind == "link" and held.place.links_open:
+                held.place = held.place.links_open
             place, is_current = held.place, held.place in self.model.places
             expected = {(place.company, place.case, place.role)} if is_current else set()
             reach = self.get_reach(held)

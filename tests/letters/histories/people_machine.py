@@ -430,9 +430,7 @@ class PeopleMachine(CheckedSigners):
         target = {"round_id": self.rounds[place.case].id, "member_id": self.ids[place.company]}
         successor = {"name": person.name, "email": person.email, "keep_copied": stays}
         self.request_signature(self.get_actor(place), place.company, **target, **successor)
-        after = self.model.hand_over(place, person.email, stays)
-        for link in self.list_held("link", place):
-            link.place = after
+        self.model.hand_over(place, person.email, stays)
 
     @step
     def change_signer(self) -> None:

@@ -9,12 +9,14 @@ SIGNER, COPIED, WORKS = "signer", "copied", "works list"
 
 @dataclass(eq=False)
 class Place:
-    """An address's part in one case. Its links, codes and sessions end with it, and it never comes back."""
+    """An address's part in one case. Its codes and sessions end with it, and it never comes back."""
 
     company: str
     case: int
     address: str
     role: str
+    links_open: Place | None = None
+    """The place that keeps its links, after a hand-over or a colleague's promotion."""
 
 
 @dataclass
@@ -42,6 +44,8 @@ class Company:
         return self.appointee or ("" if self.contact in self.dismissed else self.contact)
 
     def appoint(self, address: str) -> None:
+        if address != self.signer:
+            self.colleagues.discard(address)
         self.dismissed.discard(address)
         self.struck_from.pop(address, None)
         self.appointee = "" if address == self.contact else address
@@ -155,14 +159,13 @@ class PeopleModel:
         for old in sorted({place.address for place in former}) if keep_copied else ():
             self.places.append(Place(name, case, old, COPIED))
 
-    def hand_over(self, place: Place, address: str, stays_copied: bool) -> Place:
-        """Return the place that the former signer's links now open."""
+    def hand_over(self, place: Place, address: str, stays_copied: bool) -> None:
         self._appoint(place.company, place.case, address)
-        if not stays_copied:
+        if stays_copied:
+            place.links_open = Place(place.company, place.case, place.address, COPIED)
+            self.places[self.places.index(place)] = place.links_open
+        else:
             self._take_away([place])
-            return place
-        self.places[self.places.index(place)] = copy = Place(place.company, place.case, place.address, COPIED)
-        return copy
 
     def replace_links(self, name: str, case: int) -> None:
         old = self.find_readers(company=name, case=case)
@@ -176,8 +179,10 @@ class PeopleModel:
 
     def _inherit(self, place: Place) -> None:
         own = self.find_readers(company=place.company, case=place.case, address=place.address)
-        if place.role == SIGNER:
-            self.places = [one for one in self.places if one not in own or one.role == SIGNER]
+        for copy in own:
+            if (copy.role, place.role) == (COPIED, SIGNER):
+                self.places.remove(copy)
+                copy.links_open = place
         if place.role == SIGNER or not own:
             self.places.append(place)
 
