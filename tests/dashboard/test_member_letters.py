@@ -8,6 +8,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import Participation
 from portal.members.models import Member
+from portal.signoffs.requests.models import SignatureRequest
 from tests.application.small_app import submit
 from tests.correspondence.conftest import app_and_letter
 from tests.faults.clients import hidden_fields
@@ -82,3 +83,11 @@ def test_strict_letter_is_hidden_from_a_code_session(app, draft):
     configure(assurance="standard")
     update(Member, contact_email=EMAIL)
     assert "No letters yet." in client_with(app, sign_in()).get("/").text
+
+
+def test_letter_does_not_wait_for_someone_who_is_only_copied(app, vote):
+    send_request(vote)
+    update(SignatureRequest, for_works=True, is_copy=True)
+    page = client_with(app, sign_in()).get("/").text
+    assert "Waiting for your company’s signer." in page
+    assert "Waiting for you<" not in page
