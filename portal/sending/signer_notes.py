@@ -12,6 +12,7 @@ from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.signers import get_company_signers
 from portal.sending.matching import Match
 from portal.sending.review import Review
+from portal.signoffs.requests.copies import list_case_copies
 from portal.signoffs.requests.history import list_ended_in_case
 from portal.signoffs.requests.service import get_case_signers
 
@@ -54,4 +55,18 @@ def list_copied_names(session: Session, review: Review) -> dict[str, list[str]]:
         for person in people:
             if (member_id, address_key(person.email)) not in excluded:
                 names.setdefault(member_id, []).append(person.name or person.email)
+    return names
+
+
+def list_kept_names(session: Session, review: Review) -> dict[str, list[str]]:
+    """Return the former signers who stay copied on the case, whatever staff choose for colleagues."""
+    seen = {(match.key, address_key(match.signer.email)) for match in review.matches}
+    copied = list_case_copies(session, review.letter.campaign_id)
+    for member_id, people in list_colleagues(session, {member_id for member_id, _ in copied}).items():
+        seen |= {(member_id, address_key(person.email)) for person in people}
+    names: dict[str, list[str]] = {}
+    for member_id, person in copied:
+        if (key := (member_id, address_key(person.email))) not in seen:
+            seen.add(key)
+            names.setdefault(member_id, []).append(person.name or person.email)
     return names

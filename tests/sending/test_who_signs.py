@@ -218,3 +218,15 @@ def test_colleague_is_led_to_submit_a_short_list(app, staff):
     file = io.BytesIO(b"Title\nCloud Station\nPaper Moon"), "works.csv"
     page.press("Continue", email_code=find_last(BO, r"(?m)^\s*(\d{6})\s*$"), file=file)
     assert "Submit this list" in page.text
+
+
+def test_review_of_a_revision_names_the_person_who_handed_over(app, staff):
+    staff.plan().send()
+    hand_over(app)
+    staff.office.edit("keep the fees", "cut the fees")
+    assert "Stays copied: Ida Voss" in staff.get(f"{staff.draft}/review").text
+
+
+def test_typed_successor_needs_no_selection(staff):
+    staff.edit("remove", IDA, name="Bo Ek", email=BO)
+    assert staff.signers == (None, BO)

@@ -79,7 +79,7 @@ def _find_moving_appointee(session: Session, duplicate: Member, survivor: Member
     row = session.get(Appointee, duplicate.id)
     if (
         row is None
-        or session.get(Appointee, survivor.id)
+        or appointments.has_appointee(session, survivor.id)
         or address_key(survivor.contact_email) not in {"", address_key(duplicate.contact_email)}
         or appointments.is_former_signer(session, survivor.id, row.email)
     ):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Bundle, Session
@@ -28,7 +29,9 @@ def get_company_signers(
     """
     contact = (Member.contact_email, Member.contact_name, Member.contact_title, Member.contact_language)
     appointee = (Appointee.email, Appointee.name, Appointee.title, Appointee.language)
-    query = sa.select(Member.id, Bundle("appointee", *appointee), Bundle("contact", *contact))
+    query: sa.Select[str, Any, Any] = sa.select(
+        Member.id, Bundle("appointee", *appointee), Bundle("contact", *contact)
+    )
     if member_ids is not None:
         query = query.where(Member.id.in_(member_ids))
     rows = session.execute(query.outerjoin_from(Member, Appointee)).all()

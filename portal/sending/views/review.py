@@ -32,7 +32,7 @@ from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
 from portal.sending.review import list_annex_gaps, needs_note
-from portal.sending.signer_notes import list_copied_names, list_typed_exceptions
+from portal.sending.signer_notes import list_copied_names, list_kept_names, list_typed_exceptions
 from portal.sending.terms import (
     Terms,
     circulate_on_terms,
@@ -407,6 +407,7 @@ def _render_review(
         newcomers=db.read(service.list_newcomers, act, review=letter_review),
         typed_signers=db.fetch(list_typed_exceptions, letter_review),
         colleagues=db.fetch(list_copied_names, letter_review),
+        kept_copied=db.fetch(list_kept_names, letter_review),
         categories=categories,
         kinds=CONDITION_KIND_LABELS,
         hidden_kinds=list_hidden_rule_kinds(categories, letter_review.frame),

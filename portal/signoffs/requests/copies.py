@@ -24,7 +24,7 @@ from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.service import get_contact
 from portal.members.people.signers import get_company_signers
 from portal.signoffs.requests import case, dispatch, history
-from portal.signoffs.requests.models import SignatureLink, SignatureRequest, is_for_case
+from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_for_case
 from portal.signoffs.requests.stage import Stage, get_request_stage
 
 _PERSON_COLUMNS: Final = ("name", "email", "email_key", "language")
@@ -69,6 +69,12 @@ def send_copies(
         ]
     if invitees:
         dispatch.send_requests(session, act, invitees, replace(mailing, for_works=True, is_copy=True))
+
+
+def list_case_copies(session: Session, campaign_id: str) -> list[tuple[str, CompanyPerson]]:
+    """Return the member id and person of each current copy in the case."""
+    query = sa.select(SignatureRequest).where(is_for_case(campaign_id), SignatureRequest.is_copy, IS_CURRENT)
+    return [(row.member_id, _to_person(row)) for row in session.scalars(query.order_by(SignatureRequest.id))]
 
 
 def can_be_asked(session: Session, email: str) -> bool:

@@ -169,6 +169,8 @@ def send_requests(
         if not _is_same_comment_request(old, row):
             by_purpose[compare_stages(session, old, stage)].append(old)
             old.draft_id = row.draft_id or old.draft_id
+            if old.is_copy:  # This tells someone who handed over from someone whom staff replaced.
+                row.sent_by_staff = old.sent_by_staff
             for column in _SENDING_COLUMNS.split():
                 setattr(old, column, getattr(row, column))
     for purpose, rows in by_purpose.items():
