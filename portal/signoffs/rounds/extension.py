@@ -16,6 +16,7 @@ from portal import db
 from portal.audit import log
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
+from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
@@ -26,10 +27,24 @@ from portal.signoffs.models import DeadlineChange, Round, RoundState, Visibility
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.closing import close_if_past_deadline
+from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_roll_member_ids
 
 VISIBILITY_ORDER: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
 """Visibility levels, from least to most restrictive."""
+
+
+def can_reopen(session: Session, view: RoundView) -> bool:
+    """Return True for an approved round at Standard that nobody has countersigned or sent back.
+
+    A round that cannot pause at its deadline was opened on the understanding that the deadline is final.
+    """
+    return (
+        view.state is RoundState.carried
+        and view.decision_due is not None
+        and get_assurance(view.frame) is Assurance.standard
+        and view.accepts_names
+    )
 
 
 def extend_round(
