@@ -58,10 +58,12 @@ class Vote:
 
         return db.run(add, system_actor(self.staff.at))
 
-    def sign(self, index):
+    def sign(self, index, corrections="y"):
         act = self.add_user(self.read(signoffs.get_roll, self.id)[index].member_id, Role.signatory)
         page = f"{self.path}/sign"
-        self.site.post(act, page, decision="approve", text="y", mandate="y", naming="public", corrections="y")
+        self.site.post(
+            act, page, decision="approve", text="y", mandate="y", naming="public", corrections=corrections
+        )
 
     def edit(self, old, new, act=None):
         """Save a change in the editor, and return the response of the page that follows."""
@@ -149,7 +151,53 @@ def test_deadline_is_extended_to_cover_the_objection_period(site):  # noqa: F811
     assert "The deadline will be extended" in vote.edit("feees", "fees").text
     vote.submit(422, extend="")
     vote.submit()
-    assert vote.round.deadline == vote.round.amendments[0].object_until
+    assert (
+        vote.round.deadline
+        == vote.round.amendments[0].object_until
+        == vote.round.amendments[0].at + timedelta(hours=48)
+    )
+    assert not {"signoffs/extended", "signoffs/corrected"} & set(
+        vote.office.column("SELECT template FROM message")
+    )
+
+
+@pytest.mark.integration
+def test_staff_choose_the_objection_period_and_see_who_must_sign_again(vote):
+    vote.sign(0, corrections="")
+    deadline, name = vote.round.deadline, vote.read(signoffs.get_roll, vote.id)[0].names["en"]
+    assert f"<li>{name}</li>" in vote.edit("feees", "fees").text
+    for hours in "1", "1000", "soon":
+        page = vote.submit(422, hours=hours).text
+        assert "hours from 2 to 999" in page
+        assert f'value="{hours}"' in page
+    vote.submit(hours="２")
+    [amendment] = vote.round.amendments
+    assert (amendment.object_until - amendment.at, vote.round.deadline) == (timedelta(hours=2), deadline)
+
+
+@pytest.mark.integration
+def test_counsel_can_shorten_the_period_but_cannot_extend_the_deadline(site):  # noqa: F811
+    vote = Vote(site, days=1)
+    counsel, page = vote.add_user(None, Role.counsel), f"{vote.path}/correction"
+    vote.edit("feees", "fees")
+    vote.submit()
+    accepted = re.findall(r'name="accepted" value="(\w+)"', site.get(counsel, page))
+    site.post(counsel, f"{page}/confirm", 422, page=page, accepted=accepted, extend="y")
+    site.post(counsel, f"{page}/confirm", page=page, accepted=accepted, hours="3")
+
+
+@pytest.mark.integration
+def test_edit_of_approved_letter_is_saved_and_leads_to_reopening(site):  # noqa: F811
+    vote = Vote(site, rule="unanimity", pause_at_deadline=True)
+    vote.sign(0)
+    vote.sign(1)
+    site.post(vote.staff, f"{vote.path}/close", page=vote.path)
+    assert "no changes to send" in vote.edit("feees", "feees").text
+    counsel = vote.add_user(None, Role.counsel)
+    assert "Ask a letter manager to reopen signing" in vote.edit("feees", "fees", counsel).text
+    assert "To apply the changes, reopen signing." in vote.get()
+    request = vote.edit("fees", "fees").request
+    assert (request.path, request.args["next"]) == (f"{vote.path}/deadline", f"{vote.draft}/edited")
 
 
 def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):

@@ -21,6 +21,7 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.extension import can_reopen
 from portal.signoffs.rounds.frame import has_changed_addressee
 from portal.signoffs.rounds.queries import list_letter_rounds
 
@@ -67,6 +68,7 @@ class UnappliedChanges:
     has_edits: bool = False
     edit_digest: str | None = None
     has_new_recipients: bool = False
+    can_reopen: bool = False
 
 
 def find_open_round(session: Session, act: Actor, *, letter_id: str) -> RoundView | None:
@@ -75,6 +77,13 @@ def find_open_round(session: Session, act: Actor, *, letter_id: str) -> RoundVie
     drafting.load_letter(session, letter_id)
     return next(
         (view for view in list_letter_rounds(session, letter_id) if view.accepts_answers(act.at)), None
+    )
+
+
+def find_editable_round(session: Session, act: Actor, *, letter_id: str) -> RoundView | None:
+    """Return the letter's round that accepts answers or can be reopened, if any. Raises `NotFound`."""
+    return find_open_round(session, act, letter_id=letter_id) or next(
+        (view for view in list_letter_rounds(session, letter_id) if can_reopen(session, view)), None
     )
 
 
@@ -98,7 +107,11 @@ def get_unapplied_changes(session: Session, act: Actor, *, view: RoundView) -> U
     if not act.is_staff or not view.leads_to_letter or view.frozen_at:
         return UnappliedChanges()
     is_readdressed = has_changed_addressee(session, view, drafting.load_letter(session, view.letter_id))
-    return replace(_get_text_changes(session, act, view), has_new_recipients=is_readdressed)
+    return replace(
+        _get_text_changes(session, act, view),
+        has_new_recipients=is_readdressed,
+        can_reopen=can_reopen(session, view),
+    )
 
 
 def _get_text_changes(session: Session, act: Actor, view: RoundView) -> UnappliedChanges:

@@ -45,7 +45,7 @@ from portal.signoffs.models import Round
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, validate_reason
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import format_evidence_time
-from portal.signoffs.rounds.extension import extend_round
+from portal.signoffs.rounds.extension import store_extension
 from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row, list_amendments
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
@@ -244,7 +244,7 @@ def confirm_correction(
     window: timedelta,
     extend: bool = False,
 ) -> AmendmentView:
-    """Apply a pending correction to the round's text and notify every member on the roll.
+    """Apply a pending correction to the round's text and notify the companies that have answered.
 
     *shown* is the digest of the corrected text that was displayed. *accepted* holds the keys of the flagged
     changes that the user confirmed as typo fixes. *window* is the length of the objection period. With
@@ -301,8 +301,9 @@ def _confirm(
             raise Conflict(
                 msg("The objection period would end after the deadline. Extend the deadline first.")
             )
+        require_permission(act, Permission.round_change)
         reason = msg("To allow time for objections to a correction.").render(act.language)
-        extend_round(session, act, round_id=view.id, deadline=until, reason=reason, shown=view.deadline)
+        store_extension(session, act, session.get_one(Round, view.id), until, reason, person_id=act.person_id)
     _apply_correction(session, act, view, correction, until, authority)
 
 
@@ -363,21 +364,20 @@ def _apply_correction(
 def _notify_of_amendment(
     session: Session, act: Actor, amendment: Amendment, correction: CorrectionView
 ) -> None:
-    """Email each member and supporter what changed, and what that means for its answer."""
+    """Email each member and supporter that has answered what changed, and what that means for its answer."""
     view = build_round_view(session, session.get_one(Round, amendment.round_id))
     supporter_answers = tally.get_latest_answers(session, view.id, supporters=True)
     answers = {**tally.get_latest_answers(session, view.id), **supporter_answers}
     validities = tally.get_answer_validities(session, view.id, answers, act.at)
     changes = _quote_changes(correction)
-    for member_id in (*(line.member_id for line in get_roll(session, view.id)), *supporter_answers):
+    for member_id, answer in answers.items():
         validity = validities.get(member_id)
-        approves = member_id in answers and answers[member_id].approves
         context = {
             "reason": "" if member_id in supporter_answers else correction.reason,
             "changes": changes,
             "is_marked": bool(changes),
             "until": format_evidence_time(amendment.object_until),
-            "approves": approves,
+            "approves": answer.approves,
             "waits": validity is AnswerValidity.waits,
             "stale": validity is AnswerValidity.stale,
         }

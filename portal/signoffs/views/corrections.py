@@ -4,17 +4,20 @@ from __future__ import annotations
 
 from datetime import timedelta
 from typing import Any, Final
+from unicodedata import normalize
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import BooleanField, HiddenField, SelectMultipleField, TextAreaField
+from wtforms import BooleanField, HiddenField, SelectMultipleField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal import db
 from portal.core.actor import Actor, step_up_binding
-from portal.core.errors import NotFound, PortalError, ValidationError
+from portal.core.assurance import Assurance
+from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
@@ -23,12 +26,12 @@ from portal.drafting.imports.service import list_import_notices, list_remaining_
 from portal.drafting.service import order_languages
 from portal.drafting.text.plain_text import remove_ids
 from portal.drafting.text.redline import compare_documents, group_redline_rows
-from portal.signoffs import service
+from portal.signoffs import service, tally
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.forms.answers import DisplayBoundForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
-from portal.signoffs.rounds import case_queries, frame
+from portal.signoffs.rounds import case_queries, extension, frame
 from portal.signoffs.seat_check import is_same_person
 from portal.signoffs.views.base import (
     bp,
@@ -42,7 +45,9 @@ from portal.web.installation import current_settings
 from portal.web.responses import flash_and_redirect
 
 _PROPOSED_MESSAGE: Final = msg("Correction proposed. It will take effect once confirmed.")
-_CORRECTED_MESSAGE: Final = msg("Text corrected. All eligible members will be notified.")
+_CORRECTED_MESSAGE: Final = msg("Text corrected. The companies that have answered will be notified.")
+_MIN_OBJECTION_HOURS: Final = 2
+_MAX_OBJECTION_HOURS: Final = 999
 
 
 class ProposeCorrectionForm(Form):
@@ -55,15 +60,41 @@ class ProposeCorrectionForm(Form):
     )
 
 
-class ConfirmCorrectionForm(StepUpForm):
-    """A second person's confirmation that the changes are only typo fixes."""
+class _ConfirmationForm(StepUpForm):
+    """The fields that confirm a correction."""
 
     permission = Permission.correction_confirm
 
+    accepted = SelectMultipleField(_l("Changes"), validate_choice=False)
+    hours = StringField(
+        _l("Objection period (hours)"),
+        default=lambda: str(current_settings().correction_hours),
+        render_kw={"inputmode": "numeric"},
+    )
+    extend = BooleanField()
+
+    def read_period(self, view: service.RoundView) -> timedelta:
+        """Return the objection period, which staff can choose only at Standard. Raises `ValidationError`."""
+        default = current_settings().correction_hours
+        if not self.hours.data or not _can_choose_period(view):
+            return timedelta(hours=default)
+        hours = parse_form_number(normalize("NFKC", self.hours.data).strip())
+        least = min(_MIN_OBJECTION_HOURS, default)
+        if not least <= hours <= _MAX_OBJECTION_HOURS:
+            message = msg(
+                "Enter a whole number of hours from %(least)s to %(most)s.",
+                least=least,
+                most=_MAX_OBJECTION_HOURS,
+            )
+            raise ValidationError([FieldError("hours", message)])
+        return timedelta(hours=hours)
+
+
+class ConfirmCorrectionForm(_ConfirmationForm):
+    """A second person's confirmation that the changes are only typo fixes."""
+
     correction = HiddenField()
     shown = HiddenField()
-    accepted = SelectMultipleField(_l("Changes"), validate_choice=False)
-    extend = BooleanField()
 
     @property
     def about(self) -> str:
@@ -71,13 +102,8 @@ class ConfirmCorrectionForm(StepUpForm):
         return step_up_binding(self.correction.data or "", self.shown.data or "")
 
 
-class _EditForm(ProposeCorrectionForm, StepUpForm):
+class _EditForm(ProposeCorrectionForm, _ConfirmationForm):
     """The reason for an edit that is a correction and, for a secretariat of one, its confirmation."""
-
-    permission = Permission.correction_confirm
-
-    accepted = SelectMultipleField(_l("Changes"), validate_choice=False)
-    extend = BooleanField()
 
 
 class ObjectionForm(DisplayBoundForm):
@@ -112,8 +138,8 @@ def correction_state(
 
 @bp.app_template_global()
 def is_being_signed(letter_id: str) -> bool:
-    """Return True if the letter has a vote that accepts answers, for the editor."""
-    return db.read(edits.find_open_round, current_actor(), letter_id=letter_id) is not None
+    """Return True if the letter has a vote that accepts answers or can be reopened, for the editor."""
+    return db.read(edits.find_editable_round, current_actor(), letter_id=letter_id) is not None
 
 
 @bp.app_template_global("sent_exhibit_numbers")
@@ -135,7 +161,7 @@ def edited(letter_id: str) -> ResponseReturnValue:
     except ValidationError:
         return redirect(url_for("drafting.edit", letter_id=letter_id), 303)
     if edit is None:
-        return _leave_without_edit(act, letter_id)
+        return _redirect_to_next_step(act, letter_id)
     pending = db.read(corrections.get_pending_correction, act, round_id=edit.round.id)
     if pending is not None and pending.digest == edit.document.digest:
         return redirect(url_for("signoffs.correction", round_id=edit.round.id), 303)
@@ -146,7 +172,7 @@ def edited(letter_id: str) -> ResponseReturnValue:
     can_confirm = not needs_colleague(edit.round, Permission.correction_confirm)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, inline=False):
-            return _submit_edit(act, edit.round.id, form, can_confirm=can_confirm)
+            return _submit_edit(act, edit.round, form, can_confirm=can_confirm)
     digest = edit.document.digest
     refresh_shown_field(form, digest, corrections.STALE_EDIT_MESSAGE)
     letter = db.read(drafting.get_letter, act, letter_id=letter_id)
@@ -164,36 +190,53 @@ def edited(letter_id: str) -> ResponseReturnValue:
     return page, form.status_code
 
 
-def _leave_without_edit(act: Actor, letter_id: str) -> ResponseReturnValue:
-    view = db.read(edits.find_open_round, act, letter_id=letter_id)
-    is_readdressed = view and db.fetch(
-        frame.has_changed_addressee, view, db.fetch(drafting.load_letter, letter_id)
-    )
-    if view and not (is_readdressed or db.fetch(frame.list_changed_exhibits, view.campaign_id, view.frame)):
+def _redirect_to_next_step(act: Actor, letter_id: str) -> ResponseReturnValue:
+    """Continue when there is no changed text in an open round. An approved letter is reopened first."""
+    view = db.read(edits.find_editable_round, act, letter_id=letter_id)
+    if view and not _has_unsent_changes(act, view):
         return flash_and_redirect(msg("There are no changes to send."), "signoffs.show", round_id=view.id)
-    endpoint = "sending.review" if act.may(Permission.round_open) else "drafting.letter"
-    return redirect(url_for(endpoint, letter_id=letter_id), 303)
+    if view is None or view.accepts_answers(act.at):
+        endpoint = "sending.review" if act.may(Permission.round_open) else "drafting.letter"
+        return redirect(url_for(endpoint, letter_id=letter_id), 303)
+    if not act.may(Permission.round_change):
+        message = msg("Draft saved. Ask a letter manager to reopen signing.")
+        return flash_and_redirect(message, "signoffs.show", round_id=view.id)
+    back = url_for("signoffs.edited", letter_id=letter_id)
+    message = msg("Draft saved. Reopen signing to apply your changes.")
+    return flash_and_redirect(message, "signoffs.extend", round_id=view.id, next=back)
 
 
-def _submit_edit(act: Actor, round_id: str, form: _EditForm, *, can_confirm: bool) -> ResponseReturnValue:
+def _has_unsent_changes(act: Actor, view: service.RoundView) -> bool:
+    changes = db.read(edits.get_unapplied_changes, act, view=view)
+    return bool(
+        changes.has_edits
+        or changes.has_new_recipients
+        or (changes.correction_id and not view.accepts_answers(act.at))
+        or db.fetch(frame.list_changed_exhibits, view.campaign_id, view.frame)
+    )
+
+
+def _submit_edit(
+    act: Actor, view: service.RoundView, form: _EditForm, *, can_confirm: bool
+) -> ResponseReturnValue:
     confirmation = corrections.Confirmation(
-        form.accepted.data or (), _get_objection_period(), form.extend.data
+        form.accepted.data or (), form.read_period(view), form.extend.data
     )
     shown = form.shown.data or ""
     is_applied = db.run(
         corrections.submit_working_copy,
-        form.bind_to(round_id, shown).verify_step_up() if can_confirm else act,
-        round_id=round_id,
+        form.bind_to(view.id, shown).verify_step_up() if can_confirm else act,
+        round_id=view.id,
         shown=shown,
         reason=form.reason.data or "",
         confirmation=confirmation if can_confirm else None,
     )
     message = _CORRECTED_MESSAGE if is_applied else _PROPOSED_MESSAGE
-    return flash_and_redirect(message, "signoffs.show", round_id=round_id)
+    return flash_and_redirect(message, "signoffs.show", round_id=view.id)
 
 
-def _get_objection_period() -> timedelta:
-    return timedelta(hours=current_settings().correction_hours)
+def _can_choose_period(view: service.RoundView) -> bool:
+    return frame.get_assurance(view.frame) is Assurance.standard
 
 
 def _describe_change(
@@ -202,16 +245,28 @@ def _describe_change(
     """Return the template context that shows a change and what confirming it would do."""
     lines = change.lines if change else {}
     answers = db.fetch(service.current_signoffs, view.id, view.displayed_at(act.at))
-    allowed = [answer.consents.corrections for answer in answers.values() if answer.consents]
+    supporters = db.fetch(tally.list_supporter_signoffs, view.id, view.displayed_at(act.at))
+    refusing = {
+        answer.member_id
+        for answer in (*answers.values(), *supporters)
+        if answer.consents and not answer.consents.corrections
+    }
+    companies = db.fetch(
+        lambda session: [
+            *service.get_roll(session, view.id),
+            *service.get_roll(session, view.id, supporters=True),
+        ]
+    )
     return {
         "round": view,
         "is_open": view.accepts_answers(act.at),
         "row_groups": {code: group_redline_rows(rows) for code, rows in lines.items()},
         "codes": order_languages(tuple(lines), current_language()),
         "outlook": {
-            "kept": sum(allowed),
-            "lost": allowed.count(False),
-            "until": act.at + _get_objection_period(),
+            "kept": sum(answer.consents.corrections for answer in answers.values() if answer.consents),
+            "lost": [line.names for line in companies if line.member_id in refusing],
+            "until": act.at + timedelta(hours=current_settings().correction_hours),
+            "can_choose_period": _can_choose_period(view),
         },
     }
 
@@ -261,6 +316,7 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
     """Confirm the pending correction as the second person."""
     form = ConfirmCorrectionForm()
     with form.catch_errors(PortalError, excluding=NotFound, inline=False):
+        window = form.read_period(db.read(service.get_round, current_actor(), round_id=round_id))
         db.run(
             corrections.confirm_correction,
             form.verify_step_up(),
@@ -268,7 +324,7 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
             correction_id=form.correction.data or "",
             shown=form.shown.data or "",
             accepted=form.accepted.data or (),
-            window=_get_objection_period(),
+            window=window,
             extend=form.extend.data,
         )
     if form.problems:
@@ -303,6 +359,7 @@ def _render_pending_correction(round_id: str, form: ConfirmCorrectionForm) -> Re
     page = render_template(
         "signoffs/correction.html",
         correction=pending,
+        can_reopen=db.fetch(extension.can_reopen, view),
         form=form,
         problems=form.problems,
         mine=pending is not None and is_same_person(act, pending.proposed_by, pending.proposed_by_name),

@@ -245,14 +245,13 @@ def test_correction_updates_working_copy_only_if_unedited(scenario):
     assert after["en"].text.strip() == changed.strip()
 
 
-def test_correction_emails_give_each_member_its_answer_status(corrected):
+def test_correction_emails_go_to_members_that_answered_with_their_status(corrected):
     submit_objection(corrected, 0)
     table = db.Base.metadata.tables["message"]
     with db.get_database().readers() as session:
         rows = session.execute(sa.select(table.c.template, table.c.recipient, table.c.context)).all()
     notices = [context for template, _, context in rows if template == "signoffs/corrected"]
     assert sorted((notice["waits"], notice["stale"]) for notice in notices) == [
-        (False, False),
         (False, True),
         (True, False),
     ]

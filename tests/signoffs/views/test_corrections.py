@@ -5,11 +5,12 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from tests.signoffs.scenario import CONSENTS
+from tests.signoffs.scenario import CONSENTS, STRICT
 from tests.support.scenarios.corrections import add_second_staff_user, texts
 from tests.support.scenarios.voting_site import site  # noqa: F401 - a fixture
 
 
+@STRICT
 @pytest.mark.integration
 def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  # noqa: F811
     scenario, staff, now = site.scenario, site.scenario.staff, datetime.now(UTC)
@@ -36,7 +37,10 @@ def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  
     assert len(keys) == 1
     options = {"page": f"{vote}/correction"}
     site.post(colleague, f"{vote}/correction/confirm", 422, **options)
-    site.post(colleague, f"{vote}/correction/confirm", **options, accepted=keys)
+    site.post(colleague, f"{vote}/correction/confirm", **options, accepted=keys, hours="2")
+    [amendment] = scenario.now().amendments
+    assert 'name="hours"' not in page
+    assert amendment.object_until - amendment.at == timedelta(hours=48)  # Strict has no choice.
 
     consenting, refusing = site.member(0), site.member(1)
     assert "unless you object by" in site.get(consenting, f"{vote}/sign")
