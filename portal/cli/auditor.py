@@ -17,7 +17,7 @@ EVIDENCE_TABLES: Final = (
     *("letter", "revision", "revision_reading", "clause_version", "clause_release"),
     *("works_submission", "works_submitted_row", "works_claim"),
     *("works_check", "works_check_match", "works_check_answer"),
-    *("round", "roll_entry", "deadline_change", "reminder", "signoff", "reservation"),
+    *("round", "roll_entry", "deadline_change", "reopening", "reminder", "signoff", "reservation"),
     *("heard_answer", "heard_outcome", "correction", "amendment", "objection"),
     *("countersigning", "countersignature", "round_snapshot", "deferred_signoff", "signed_name"),
     *("letter_issue", "letter_edition", "letter_archival_copy", "letter_number"),

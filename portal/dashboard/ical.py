@@ -73,14 +73,14 @@ def build_round_event(round_: RoundView, moved: Sequence[DeadlineExtension]) -> 
             "Deadline extended from %(earlier)s to %(later)s: %(reason)s",
             earlier=format_deadline_text(extension.earlier),
             later=format_deadline_text(extension.later),
-            reason=extension.reason,
+            reason=extension.reason or gettext("Signing reopened"),
         )
         for extension in moved
     ]
     return _to_content_lines(
         uid=f"{round_.id}@rensho",
         dtstamp=moved[-1].at if moved else round_.opened_at,
-        sequence=len(moved),
+        sequence=len(moved) + round_.reopenings,
         dtstart=round_.deadline,
         summary=gettext("Deadline to sign: %(subject)s", subject=subject),
         description="\n".join(history) or None,

@@ -15,6 +15,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.queries import list_reopenings
 
 _CERTIFICATE_LABELS: Final[Mapping[str, LazyMessage]] = {
     "created": msg("Campaign created"),
@@ -70,14 +71,17 @@ def list_campaign_events(
             for revision in letter.revisions
         ]
     for round_ in rounds:
-        events += _iter_round_events(round_, labels)
+        events += _iter_round_events(session, round_, labels)
     return sorted(events, key=lambda event: event.at)
 
 
 def _iter_round_events(
-    round_: signoffs.RoundView, labels: Mapping[str, LazyMessage]
+    session: Session, round_: signoffs.RoundView, labels: Mapping[str, LazyMessage]
 ) -> Iterator[CampaignEvent]:
     yield CampaignEvent(round_.opened_at, msg(labels["open"].msgid, n=round_.number))
+    for reopening in list_reopenings(session, round_):
+        yield CampaignEvent(reopening.closed_at, msg(labels["carried"].msgid, n=round_.number))
+        yield CampaignEvent(reopening.at, msg("Signing reopened"))
     if round_.closed_at:
         label = labels[round_.state.value]
         yield CampaignEvent(round_.closed_at, msg(label.msgid, n=round_.number))

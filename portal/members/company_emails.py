@@ -10,6 +10,7 @@ from typing import Any, Self
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.identity.people.email_addresses import address_key
 from portal.members.dto import Recipient, SeatView
 from portal.notifications import outbox
 from portal.notifications.declarations import EMAILS
@@ -56,11 +57,17 @@ def email_company(session: Session, act: Actor, template: str, emails: Iterable[
 
     The template also receives ``reader``, ``member``, ``by_link`` and ``is_copy``. Staff may be among the
     readers. A colleague who is copied is left out, unless the template is declared with ``is_copied``.
-    So are the users of a company that has left.
+    So are the users of a company that has left. An officer who also reads for a company gets only its email.
     """
     is_copied = template in EMAILS and EMAILS[template].is_copied
     emails = [email for email in emails if is_copied or not email.is_copy]
     emails = [email for email in emails if not (isinstance(email.reader, SeatView) and email.reader.has_left)]
+    at_companies = {address_key(email.reader.email) for email in emails if email.reader.member_names}
+    emails = [
+        email
+        for email in emails
+        if email.reader.member_names or address_key(email.reader.email) not in at_companies
+    ]
     secrets = _create_secrets(session, act, [email.reader for email in emails if email.needs_link])
     messages = [
         outbox.build_message(

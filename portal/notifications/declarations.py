@@ -74,6 +74,7 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "alert": _Email(msg("System alert"), needs_account=True),
     "recovered": _Email(msg("System restored from a backup"), needs_account=True),
     "signoffs/recovered": _Email(msg("Request to check an answer"), has_secret=True),
+    "signoffs/reopened": _Email(msg("Signing reopened"), needs_open_round=True),
     "signoffs/extended": _Email(msg("Deadline extended"), needs_open_round=True),
     "signoffs/reminder": _Email(
         msg("Reminder to sign"), needs_account=True, needs_open_round=True, is_request=True

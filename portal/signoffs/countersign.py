@@ -31,6 +31,7 @@ from portal.signoffs.models import (
     Countersigning,
     CountersigningState,
     Round,
+    RoundState,
     SnapshotEvent,
 )
 from portal.signoffs.officer_names import PrintedOfficer, translate_officer
@@ -112,7 +113,7 @@ def countersign_letter(
     names, title = _get_printed_name_and_title(session, act, letter.languages)
     officer = translate_officer(session, act, names, title, translations or {})
     _insert_countersignature(session, act, view, officer, authority, entries, include_lists=include_lists)
-    if _complete_if_fully_signed(session, act, row, countersigning) and ask_to_issue:
+    if _complete_if_fully_signed(session, act, view, countersigning) and ask_to_issue:
         emails.notify_staff(
             session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,)
         )
@@ -210,8 +211,10 @@ def preview_countersignature(session: Session, act: Actor, *, round_id: str) -> 
 
 
 def _get_countersigning(session: Session, row: Round) -> Countersigning:
+    if row.state is RoundState.open and row.reopenings:
+        raise Conflict(msg("Signing has been reopened. Review the letter once it has closed again."))
     countersigning = session.get(Countersigning, row.id)
-    if countersigning is None:
+    if countersigning is None or row.state is not RoundState.carried:
         raise Conflict(msg("The letter has not been approved, so it cannot be countersigned."))
     return countersigning
 
@@ -269,12 +272,12 @@ def _get_printed_name_and_title(
 
 
 def _complete_if_fully_signed(
-    session: Session, act: Actor, row: Round, countersigning: Countersigning
+    session: Session, act: Actor, view: RoundView, countersigning: Countersigning
 ) -> bool:
     """Complete the countersigning and return True if enough officers have signed."""
     query = sa.select(sa.func.count()).select_from(Countersignature)
-    count = session.scalar(query.where(Countersignature.round_id == row.id)) or 0
-    if count < row.officers_needed:
+    count = session.scalar(query.where(Countersignature.round_id == view.id)) or 0
+    if count < view.officers_needed:
         return False
     countersigning.state = transition(
         COUNTERSIGNING_TRANSITIONS,
@@ -284,7 +287,8 @@ def _complete_if_fully_signed(
     )
     countersigning.closed_at, countersigning.closed_by = act.at, act.person_id
     session.flush()
-    log.append(session, act, "signoffs:countersigning:completed", row.id, {"signatures": count})
+    log.append(session, act, "signoffs:countersigning:completed", view.id, {"signatures": count})
+    emails.cancel_countersign_requests(session, act, view)
     return True
 
 

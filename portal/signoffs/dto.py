@@ -8,6 +8,7 @@ from datetime import datetime
 from functools import cached_property
 from typing import Any, Final
 
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
 from portal.drafting.text.document import Document
@@ -232,6 +233,21 @@ class RoundView:
     """Until when staff can extend a missed deadline. None if the round lapses at its deadline."""
     is_paused: bool = False
     """Whether the round missed its deadline, and stays open only for staff to extend or end it."""
+    reopenings: int = 0
+    """How often it was reopened after being carried. ``closed_at`` is of the closing since, if any."""
+
+    @property
+    def can_reopen(self) -> bool:
+        """Whether it is approved at Standard assurance, and nobody has countersigned it or sent it back.
+
+        A round that cannot pause at its deadline was opened on the understanding that closing is final.
+        """
+        return (
+            self.state is RoundState.carried
+            and self.decision_due is not None
+            and self.frame.get("assurance") == Assurance.standard
+            and self.accepts_names
+        )
 
     @property
     def chosen_rule(self) -> Mapping[str, Any]:

@@ -13,6 +13,7 @@ from portal.core.permissions import Role
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
+from portal.notifications import outbox
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests.privacy import list_requested_people
@@ -102,6 +103,13 @@ def notify_staff(
     for seat in members.list_active_seats(session, None, *roles):
         if with_actor or seat.person_id != act.person_id:
             _queue(session, act, f"{template}:{round_.id}:{about}:{seat.id}", seat, round_, context or {})
+
+
+def cancel_countersign_requests(session: Session, act: Actor, round_: RoundView) -> None:
+    """Cancel the requests to countersign that have not been sent yet."""
+    for seat in members.list_active_seats(session, None, Role.officer):
+        key = f"signoffs/countersign:{round_.id}:{round_.reopenings or ''}:{seat.id}"
+        outbox.cancel_message(session, act, key=key)
 
 
 def notify_draft_discarded(session: Session, act: Actor, letter_id: str, subject: Mapping[str, str]) -> None:

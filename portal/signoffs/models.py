@@ -29,7 +29,7 @@ class RoundState(StrEnum):
 
 ROUND_TRANSITIONS: Final = {
     RoundState.open: frozenset({RoundState.carried, RoundState.lapsed, RoundState.cancelled}),
-    RoundState.carried: frozenset[RoundState](),
+    RoundState.carried: frozenset({RoundState.open}),
     RoundState.lapsed: frozenset[RoundState](),
     RoundState.cancelled: frozenset[RoundState](),
 }
@@ -152,6 +152,7 @@ class Round(Base):
     frozen_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="when the letter was reserved; nothing in the round changes after it"
     )
+    reopenings: Mapped[int] = mapped_column(default=0, server_default=sa.text("0"))
 
     __table_args__ = (
         sa.UniqueConstraint("letter_id", "number"),
@@ -193,6 +194,20 @@ class DeadlineChange(Base):
     person_id: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 
     __table_args__ = (sa.CheckConstraint("later > earlier", name="forward"),)
+
+
+class Reopening(Base):
+    """The reopening of a carried round, with the closing that it undid."""
+
+    __tablename__ = "reopening"
+
+    round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, comment="1, 2, 3 … within the round")
+    closed_at: Mapped[datetime] = mapped_column(Instant)
+    closed_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    at: Mapped[datetime] = mapped_column(Instant)
+    person_id: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    is_announced: Mapped[bool] = mapped_column(comment="staff chose to email the members")
 
 
 class Reminder(Base):
@@ -400,10 +415,12 @@ class RoundSnapshot(Base):
     content: Mapped[Any] = mapped_column(
         Json, comment="IDs of the signing members, works lists and claim decisions"
     )
+    reopenings: Mapped[int] = mapped_column(primary_key=True, default=0, server_default=sa.text("0"))
+    """The round's count at the time. The snapshot no longer applies once that has risen."""
 
 
 class Countersigning(Base):
-    """The countersigning state of a round, created when the round is carried."""
+    """The countersigning state of a round, created when it is first carried. It applies only while it is."""
 
     __tablename__ = "countersigning"
 
@@ -450,6 +467,7 @@ class OfficerSignature(Base):
 
 
 append_only(DeadlineChange.__table__)
+append_only(Reopening.__table__)
 append_only(Reminder.__table__)
 append_only(RollEntry.__table__)
 append_only(Signoff.__table__)
@@ -474,6 +492,7 @@ append_only(
         "close_reason",
         "close_code",
         "frozen_at",
+        "reopenings",
     ),
 )
 append_only(

@@ -116,6 +116,10 @@ def require_open(view: RoundView, act: Actor) -> None:
         raise StaleDataError(msg("Signing has ended because a newer revision was published."))
     if view.is_paused:
         raise Conflict(msg("The deadline has passed. Answers will be accepted again if it is extended."))
+    if view.can_reopen and not act.is_staff:
+        raise Conflict(
+            msg("Signing has closed, but the association can still reopen it. Ask it to accept your answer.")
+        )
     if not view.accepts_answers(act.at):
         raise Conflict(CLOSED_MESSAGE)
 

@@ -38,6 +38,7 @@ APPEND_ONLY_TABLES = {
         "countersignature",
         "reservation",
         "round_snapshot",
+        "reopening",
         "deferred_signoff",
         "signed_name",
     ),

@@ -31,7 +31,7 @@ from portal.letters.installation import Installation
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
-from portal.signoffs.rounds import reminders
+from portal.signoffs.rounds import reminders, reopening
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.signed_names import get_signed_roll
@@ -66,6 +66,20 @@ class Opening(RequestModel):
             "If true, signing opens and `notices` quotes the lines. If false, the response is 409."
         ),
     ] = True
+    pause_at_deadline: Annotated[
+        bool,
+        Field(
+            description="If true, a round that misses its quorum waits 14 days to be extended, and a carried "
+            "one can be reopened at Standard assurance. If false, closing is final."
+        ),
+    ] = False
+
+
+class _Reopening(RequestModel):
+    """The new deadline of a carried round."""
+
+    deadline: Instant
+    notify: Annotated[bool, Field(description="Whether to email the members that have not answered.")] = False
 
 
 class Extending(Reason):
@@ -96,6 +110,7 @@ class Round(ResponseModel):
         bool,
         Field(description="Whether it missed its deadline and is open only to be extended or ended."),
     ] = False
+    can_reopen: Annotated[bool, Field(description="Whether it is carried and can be reopened.")] = False
     closed_at: datetime | None
     close_reason: str | None
     countersigning: Annotated[
@@ -280,6 +295,12 @@ def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
 def close_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Close the vote as passed. Returns 409 unless the quorum is met and certain to remain met."""
     return _serialize_round(signoffs.close_round(session, act, round_id=round_id))
+
+
+@api.route("POST /rounds/{round_id}/reopen", WRITE, msg("Reopen signing"))
+def reopen_round(session: Session, act: Actor, round_id: Id, body: _Reopening) -> Round:
+    """Reopen a carried round, keeping its answers. Returns 409 unless its `can_reopen` is true."""
+    return _serialize_round(reopening.reopen_round(session, act, round_id=round_id, **body.model_dump()))
 
 
 @api.route("POST /rounds/{round_id}/cancel", WRITE, msg("Cancel a vote"))

@@ -69,7 +69,8 @@ class _CompanyTable:
     def can_record_answer(self, row: CompanyRow) -> bool:
         late = row.late_round
         is_open = (late.state == "open" and not late.is_paused) if late else self.is_open
-        return is_open and row.line.is_missing and not row.has_left
+        can_reopen = self.status.round is not None and self.status.round.can_reopen
+        return (is_open or can_reopen) and row.line.is_missing and not row.has_left
 
 
 @route(bp, "/campaigns/<campaign_id>/status", Permission.board_read)

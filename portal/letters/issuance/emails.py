@@ -1,4 +1,4 @@
-"""Email the sealed letter to staff and its signatories, and notify the others who were asked to sign."""
+"""Email the sealed letter to staff and its signatories, and notify supporters who can still join it."""
 
 from __future__ import annotations
 
@@ -46,6 +46,8 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
         edition = "addressee" if is_entitled and "addressee" in views else "public"
         is_signatory = member_id in (current_ids if by_link else merged_ids)
         is_withheld = member_id is not None and not is_signatory and issue.published_at is None
+        if is_withheld and member_id not in left_out_ids:
+            continue
         context = {
             **build_letter_context(issue, recipient),
             "edition": "" if is_withheld else edition,

@@ -340,7 +340,7 @@ class CancelRoundForm(Form):
 
 
 class ExtendDeadlineForm(Form):
-    """A later deadline and the reason for it. ``shown`` is the deadline that was displayed."""
+    """A new deadline, with a reason or, to reopen signing, ``notify``. ``shown`` is the previous one."""
 
     deadline = DateTimeLocalField(
         _l("New deadline"),
@@ -348,6 +348,7 @@ class ExtendDeadlineForm(Form):
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
     )
     reason = TextAreaField(_l("Reason (shown to members)"), validators=[InputRequired(), Length(max=2_000)])
+    notify = BooleanField(_l("Email the companies that have not answered"))
     shown = HiddenField()
 
 

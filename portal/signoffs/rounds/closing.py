@@ -225,9 +225,12 @@ def _mark_lapsed(session: Session, act: Actor, row: Round) -> RoundView:
 def _mark_carried(session: Session, act: Actor, row: Round, *, officer: Actor | None = None) -> RoundView:
     """Close the round and ask the officers to countersign, except the one who is closing it."""
     _set_closed_state(row, act, RoundState.carried)
-    session.add(
-        Countersigning(round_id=row.id, state=CountersigningState.open, quorum_lost=False, opened_at=act.at)
-    )
+    if not row.reopenings:
+        session.add(
+            Countersigning(
+                round_id=row.id, state=CountersigningState.open, quorum_lost=False, opened_at=act.at
+            )
+        )
     session.flush()
     view = build_round_view(session, row)
     take_snapshot(session, act, row, SnapshotEvent.closed)
@@ -242,6 +245,7 @@ def _mark_carried(session: Session, act: Actor, row: Round, *, officer: Actor | 
         template="signoffs/countersign",
         round_=view,
         roles=(Role.officer,),
+        about=str(row.reopenings or ""),
         context={"tally": counts},
         with_actor=False,
     )

@@ -16,7 +16,6 @@ from portal import db
 from portal.audit import log
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
-from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
@@ -27,24 +26,15 @@ from portal.signoffs.models import DeadlineChange, Round, RoundState, Visibility
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.closing import close_if_past_deadline
-from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_roll_member_ids
 
 VISIBILITY_ORDER: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
 """Visibility levels, from least to most restrictive."""
 
 
-def can_reopen(session: Session, view: RoundView) -> bool:
-    """Return True for an approved round at Standard that nobody has countersigned or sent back.
-
-    A round that cannot pause at its deadline was opened on the understanding that the deadline is final.
-    """
-    return (
-        view.state is RoundState.carried
-        and view.decision_due is not None
-        and get_assurance(view.frame) is Assurance.standard
-        and view.accepts_names
-    )
+def can_reopen(_session: Session, view: RoundView) -> bool:
+    """Return `RoundView.can_reopen`."""
+    return view.can_reopen
 
 
 def extend_round(
@@ -74,20 +64,25 @@ def extend_round(
     require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason, act=act)
     change = store_extension(session, act, row, deadline, reason, person_id=act.person_id)
     view = build_round_view(session, row)
-    answered = {
-        *tally.current_signoffs(session, row.id, act.at),
-        *tally.get_pending_approvals(session, row.id, act.at),
-    }
     emails.notify_members(
         session,
         act,
         template="signoffs/extended",
         round_=view,
         about=f"{change.number}:",
-        member_ids=[key for key in list_roll_member_ids(session, row.id) if key not in answered],
+        member_ids=list_unanswered_ids(session, row.id, act.at),
         context={"earlier": format_evidence_time(change.earlier), "reason": reason},
     )
     return view
+
+
+def list_unanswered_ids(session: Session, round_id: str, at: datetime) -> list[str]:
+    """Return the members without an answer that counts, or will count after an objection period."""
+    answered = {
+        *tally.current_signoffs(session, round_id, at),
+        *tally.get_pending_approvals(session, round_id, at),
+    }
+    return [key for key in list_roll_member_ids(session, round_id) if key not in answered]
 
 
 def store_extension(

@@ -74,7 +74,9 @@ def get_round_overview(
         can_close=can_close,
         checking_until=progress.find_checking_deadline(session, view, act.at) if can_close else None,
         awaits_objections_only=until is not None and progress.is_quorum_certain(session, view.id, until),
-        closes_automatically=has_details and progress.is_sent_for_signature(session, view.id),
+        closes_automatically=has_details
+        and not view.reopenings
+        and progress.is_sent_for_signature(session, view.id),
         unsigned_lists=len(find_unsigned_lists(session, view, answers.values(), submissions)),
         disputed_entries=count_disputed_works(session, view.id, view.campaign_id, answers.values())
         if may_omit_works

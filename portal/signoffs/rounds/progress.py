@@ -61,10 +61,11 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
     is held by a reservation, since that member would be left off the letter, while a correction awaits
     confirmation, while supporters can still ask to sign or await review, and while a member is asked to
     confirm a changed works list or, after a recovery, to check its answer.
-    A round that gathers late signatures stays open for more.
+    A round that gathers late signatures stays open for more, and so does one that staff reopened.
     """
     if (
         view.collects_late_signatures
+        or view.reopenings
         or not view.accepts_answers(at)
         or not is_sent_for_signature(session, view.id)
     ):
@@ -96,7 +97,7 @@ def _find_new_milestone(session: Session, row: Round, at: datetime) -> Milestone
     verdict = tally.get_verdict(session, row.id, at)
     if view.collects_late_signatures and (verdict.tally.unanswered or not verdict.reached):
         return None
-    if not verdict.is_certain and verdict.tally.unanswered:
+    if (not verdict.is_certain and verdict.tally.unanswered) or (view.reopenings and verdict.reached):
         return None
     milestone = Milestone.quorum_reached if verdict.reached else Milestone.quorum_missed
     is_new = log.find_entry_position(session, milestone.log_kind, row.id) is None

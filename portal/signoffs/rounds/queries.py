@@ -27,6 +27,7 @@ from portal.signoffs.models import (
     Countersignature,
     Countersigning,
     CountersigningState,
+    Reopening,
     RollEntry,
     Round,
     RoundState,
@@ -107,7 +108,14 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
         countersigning=get_countersigning(session, row),
         decision_due=row.deadline + timedelta(days=row.decision_days) if row.decision_days else None,
         is_paused=row.state is RoundState.open and row.paused_at is not None and not status.superseded,
+        reopenings=row.reopenings,
     )
+
+
+def list_reopenings(session: Session, view: RoundView) -> Sequence[Reopening]:
+    """Return the round's reopenings for reading only, oldest first."""
+    query = sa.select(Reopening).where(Reopening.round_id == view.id).order_by(Reopening.number)
+    return session.scalars(query).all() if view.reopenings else ()
 
 
 @db.batched_query("round_id")
@@ -117,8 +125,8 @@ def _query_names(member_ids: tuple[str, ...]) -> sa.Select[Any]:
 
 
 def get_countersigning(session: Session, row: Round) -> CountersigningView | None:
-    """Return a round's countersigning state, or None if it has not been carried."""
-    countersigning = None if row.state is RoundState.open else db.get_row(session, Countersigning, row.id)
+    """Return a round's countersigning state, or None unless the round is carried."""
+    countersigning = db.get_row(session, Countersigning, row.id) if row.state is RoundState.carried else None
     if countersigning is None:
         return None
     signatures = db.list_related(session, Countersignature.round_id, row.id)

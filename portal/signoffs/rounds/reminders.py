@@ -37,7 +37,12 @@ from portal.signoffs.requests.links import Purpose, has_left, is_stranded
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import Stage, awaits_answer, lock_stage
 from portal.signoffs.rounds.extension import get_deadline_extensions
-from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_roll_member_ids
+from portal.signoffs.rounds.queries import (
+    build_round_view,
+    get_round_row,
+    list_reopenings,
+    list_roll_member_ids,
+)
 
 REMINDER_BATCH_SIZE: Final = 200
 """Maximum members reminded per transaction, since nobody can sign while it holds the round's lock."""
@@ -90,7 +95,7 @@ class _ReminderState:
     days: tuple[int, ...]
     limit: int
     notified_at: datetime
-    """When the whole roll was last notified: at opening or on the latest extension."""
+    """When the whole roll was last notified: at opening or on the latest extension or reopening."""
 
     def get_last_notified(self, member_id: str) -> datetime:
         """Return when the member was last notified about the round."""
@@ -195,13 +200,20 @@ def _load_schedule(session: Session, row: Round) -> _ReminderState:
     association = members.find_association(session, None)
     settings = association.settings if association else {}
     deadline_changes = get_deadline_extensions(session, [row.id]).get(row.id, ())
+    view = build_round_view(session, row)
+    reopenings = list_reopenings(session, view)
+    changed_at = max(
+        [row.opened_at, *(item.at for item in deadline_changes), *(item.at for item in reopenings)]
+    )
     return _ReminderState(
-        view=build_round_view(session, row),
+        view=view,
         missing=(),
         sent={},
-        days=members.get_vote_reminder_days(settings),
+        days=()
+        if reopenings and not reopenings[-1].is_announced
+        else members.get_vote_reminder_days(settings),
         limit=members.get_max_vote_reminders(settings),
-        notified_at=deadline_changes[-1].at if deadline_changes else row.opened_at,
+        notified_at=changed_at,
     )
 
 

@@ -17,7 +17,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
 from portal.members import service as members
 from portal.signoffs.corrections.models import Amendment
-from portal.signoffs.models import DeadlineChange, Reservation, Round, Signoff
+from portal.signoffs.models import DeadlineChange, Reopening, Reservation, Round, Signoff
 from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome
 
 
@@ -74,6 +74,14 @@ def _build_involvement_queries(
                 sa.or_(Amendment.proposed_by == person_id, Amendment.confirmed_by == person_id),
             ),
             msg("You corrected this text."),
+        ),
+        (
+            sa.select(Reopening.round_id).filter_by(round_id=round_id, closed_by=person_id),
+            msg("You closed signing."),
+        ),
+        (
+            sa.select(Reopening.round_id).filter_by(round_id=round_id, person_id=person_id),
+            msg("You reopened signing."),
         ),
         (
             sa.select(DeadlineChange.round_id).where(

@@ -30,7 +30,9 @@ def keeps_returned_lists(session: Session, round_id: str) -> bool:
     The layout cannot tell, because 0.6 also offered the choice on letters sent earlier. The snapshot of the
     first countersignature can: its basis has ``is_as_signed`` only from 0.6.
     """
-    snapshot = session.get(RoundSnapshot, (round_id, SnapshotEvent.countersigned))
+    snapshot = session.scalar(
+        sa.select(RoundSnapshot).filter_by(round_id=round_id, event=SnapshotEvent.countersigned)
+    )
     if snapshot is None:  # The earliest countersignatures have no snapshot.
         return bool(list_inclusions(session, round_id))
     return bool(snapshot.content.get("keeps_returned_lists", "is_as_signed" not in snapshot.content["basis"]))

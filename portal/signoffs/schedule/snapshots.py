@@ -48,11 +48,12 @@ def save_snapshot(
     answers: Iterable[SignoffView],
     approvals: Iterable[SignoffView],
 ) -> None:
-    """Store the snapshot for *event*, unless there is one. The caller must hold the round's lock.
+    """Store the snapshot for *event*, unless this closing has one. The caller must hold the round's lock.
 
     *answers* include the approvals that a reservation holds, which may yet be lifted.
     """
-    if session.get(RoundSnapshot, (round_id, event)) is not None:
+    reopenings = session.get_one(Round, round_id).reopenings
+    if session.get(RoundSnapshot, (round_id, event, reopenings)) is not None:
         return
     basis = _capture_basis(session, round_id, campaign_id, get_signed_submissions(answers))
     content: dict[str, Any] = {
@@ -61,14 +62,15 @@ def save_snapshot(
         "basis": replace(basis, keeps_title_matches=event is SnapshotEvent.closed).as_json(),
         "keeps_returned_lists": keeps_returned_lists(session, round_id),
     }
-    session.add(RoundSnapshot(round_id=round_id, event=event, content=content))
+    session.add(RoundSnapshot(round_id=round_id, event=event, reopenings=reopenings, content=content))
     session.flush()
 
 
 @db.cached_query
 def list_snapshots(session: Session, round_id: str) -> tuple[Snapshot, ...]:
-    """Return the round's snapshots, oldest first. A round that an earlier release closed may have none."""
-    rows = session.scalars(sa.select(RoundSnapshot).where(RoundSnapshot.round_id == round_id))
+    """Return the snapshots since the last reopening, oldest first. Early releases stored none."""
+    query = sa.select(RoundSnapshot).join(Round).where(RoundSnapshot.reopenings == Round.reopenings)
+    rows = session.scalars(query.where(Round.id == round_id))
     return tuple(
         Snapshot(row.event, row.content["approvals"], works.ScheduleBasis.from_json(row.content["basis"]))
         for row in sorted(rows, key=lambda row: list(SnapshotEvent).index(row.event))
@@ -76,7 +78,7 @@ def list_snapshots(session: Session, round_id: str) -> tuple[Snapshot, ...]:
 
 
 def get_restrictions(session: Session, round_id: str, submission_ids: Iterable[str]) -> works.Restrictions:
-    """Return the works removed or restricted in these submissions. Those in a snapshot are permanent."""
+    """Return the works removed or restricted in these submissions. Only reopening undoes a snapshot."""
     return works.merge_restrictions(
         *(snapshot.basis.restrictions for snapshot in list_snapshots(session, round_id)),
         works.find_restrictions(session, tuple(sorted(submission_ids))),

@@ -1,11 +1,11 @@
-"""The page on which staff extend a round's deadline."""
+"""The page on which staff extend a round's deadline or reopen it."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import UTC, date, datetime, timedelta
 
-from flask import render_template, request
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -14,21 +14,31 @@ from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_instant
 from portal.core.permissions import Permission
 from portal.signoffs import service
+from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import ExtendDeadlineForm
+from portal.signoffs.rounds import reopening
+from portal.signoffs.rounds.extension import list_unanswered_ids
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.jinja.filters import get_user_timezone
-from portal.web.responses import flash_and_redirect
+from portal.web.parameters import validate_local_path
+from portal.web.responses import flash_message
 
 
 @route(bp, "/rounds/<round_id>/deadline", Permission.round_change, methods=("GET", "POST"))
 def extend(round_id: str) -> ResponseReturnValue:
-    """Extend the deadline, asking for confirmation if one of the letter's demands would be due by then."""
-    act = current_actor()
+    """Extend the deadline or reopen signing, and go on to the local path ``next``, or else to Status.
+
+    Ask for confirmation if one of the letter's demands would be due by the new deadline.
+    """
+    act, next_path = current_actor(), validate_local_path(request.args.get("next"))
     view = db.read(service.get_round, act, round_id=round_id)
-    period = timedelta(days=7 + max(0, (act.at - view.deadline).days))
-    form = ExtendDeadlineForm(deadline=(view.deadline + period).astimezone(get_user_timezone()))
+    form = ExtendDeadlineForm(deadline=_suggest_deadline(view, act.at), notify=next_path is None)
+    if next_path and view.accepts_answers(act.at) and not form.is_submitted():
+        return redirect(next_path, 303)
+    if "reopen" in request.form:
+        form.reason.validators = ()
     early: Mapping[int, date] = {}
     despite = ""
     if form.validate_on_submit():
@@ -37,21 +47,40 @@ def extend(round_id: str) -> ResponseReturnValue:
         despite = new_deadline.isoformat()
         if not early or request.form.get("despite") == despite:
             with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-                db.run(
-                    service.extend_round,
-                    act,
-                    round_id=round_id,
-                    deadline=new_deadline,
-                    reason=form.reason.data or "",
-                    shown=_parse_displayed_deadline(form.shown.data),
-                )
-                message = msg("Deadline extended. Companies that have not answered will be notified.")
-                return flash_and_redirect(message, "signoffs.show", round_id=round_id)
+                _set_deadline(round_id, form, new_deadline)
+                return redirect(next_path or url_for("signoffs.show", round_id=round_id), 303)
     form.shown.data = view.deadline.isoformat()
     page = render_template(
-        "signoffs/extend.html", round=view, form=form, problems=form.problems, early=early, despite=despite
+        "signoffs/extend.html",
+        round=view,
+        form=form,
+        problems=form.problems,
+        early=early,
+        despite=despite,
+        obstacle=view.state == "carried" and not view.can_reopen and reopening.explain_no_reopening(view),
+        risks_quorum=view.can_reopen and db.fetch(reopening.could_lose_quorum, round_id, act.at),
+        has_unanswered=view.can_reopen and db.fetch(list_unanswered_ids, round_id, act.at),
     )
     return page, 422 if request.method == "POST" else 200
+
+
+def _suggest_deadline(view: RoundView, now: datetime) -> datetime:
+    """Keep the time of day, and add a week or, to reopen, enough days to leave at least 24 hours."""
+    overdue = (now - view.deadline).days
+    days = max(0, overdue + 2) if view.can_reopen else 7 + max(0, overdue)
+    return view.deadline.astimezone(get_user_timezone()) + timedelta(days=days)
+
+
+def _set_deadline(round_id: str, form: ExtendDeadlineForm, deadline: datetime) -> None:
+    """Do what the posted page offered, so that a late extension never reopens an approved letter."""
+    act = current_actor()
+    if "reopen" in request.form:
+        db.run(reopening.reopen_round, act, round_id=round_id, deadline=deadline, notify=form.notify.data)
+        flash_message(msg("Signing reopened. It closes at the new deadline, or when you close it on Status."))
+    else:
+        reason, shown = form.reason.data or "", _parse_displayed_deadline(form.shown.data)
+        db.run(service.extend_round, act, round_id=round_id, deadline=deadline, reason=reason, shown=shown)
+        flash_message(msg("Deadline extended. Companies that have not answered will be notified."))
 
 
 def _parse_displayed_deadline(text: str | None) -> datetime:
