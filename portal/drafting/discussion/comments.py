@@ -37,6 +37,7 @@ from portal.drafting.discussion.policy import (
     moderate_contribution,
     notify_author,
     screen_contribution,
+    select_open_count,
 )
 from portal.drafting.models import THREAD_TRANSITIONS, Comment, ThreadState
 from portal.drafting.shared_texts import find_only_reader
@@ -49,6 +50,7 @@ __all__ = [
     "CommentView",
     "ThreadView",
     "add_comment",
+    "count_awaiting_staff",
     "list_threads",
     "moderate_comment",
     "reopen_thread",
@@ -333,6 +335,26 @@ def count_answered_threads_in(session: Session, act: Actor, letter: service.Lett
         and root.member_id == act.member_id
         and root.state is ThreadState.open
         for key, root in roots.items()
+    )
+
+
+def count_awaiting_staff(session: Session, letter_id: str) -> int:
+    """Count open proposals, and members' open threads that do not end in a staff reply. No access check."""
+    if not (open_count := session.scalar(select_open_count(letter_id))):
+        return 0
+    rows = session.scalars(sa.select(Comment).filter_by(letter_id=letter_id).order_by(Comment.id)).all()
+    held = load_uncleared_holds(session, [row.id for row in rows])
+    last_comments = {
+        _get_root_comment(session, row): row
+        for row in rows
+        # An internal note or a held reply has not reached the member.
+        if not row.withdrawn_at
+        and (row.member_id or (row.sharing is SharingState.shared and row.id not in held))
+    }
+    return open_count - sum(
+        last.member_id is None and last.written_at >= (root.settled_at or last.written_at)
+        for root, last in last_comments.items()
+        if root.member_id and root.state is ThreadState.open and not root.withdrawn_at
     )
 
 

@@ -10,7 +10,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.drafting import service as drafting
-from portal.drafting.discussion.policy import select_open_count
+from portal.drafting.discussion.comments import count_awaiting_staff
 from portal.letters.record.editions import editions_differ, list_edition_works, list_editions
 from portal.letters.record.schema import Consent, EditionKind, ScheduledWork
 from portal.signoffs.dto import IssuanceSnapshot, RollLine
@@ -93,7 +93,7 @@ def count_contents(
         added_late=tuple(line for line in frozen.roll if line.added_at),
         works=_count_works(session, frozen, record, listed) if record["schedule"] else None,
         reservations=sum(signoff.vote_choice is VoteChoice.reserve for signoff in frozen.signoffs),
-        open_comments=session.scalar(select_open_count(frozen.letter_id)) or 0,
+        open_comments=count_awaiting_staff(session, frozen.letter_id),
         supporters=_count_naming(record["signatories"].get("supporters", ())),
         sign_on_requests=session.scalar(select_pending_count(original_id)) or 0,
         awaited_supporters=tuple(supporter.line for supporter in awaited),

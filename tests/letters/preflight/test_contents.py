@@ -9,6 +9,7 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
+from portal.drafting.visibility import Audience
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.preflight.contents import Visibility, WorksContents
@@ -201,7 +202,12 @@ def test_query_count_does_not_grow_with_the_number_of_companies(installation):
 @pytest.mark.both_databases
 def test_status_summary_shows_reservations_and_open_comments(tmp_path, reservations, signatories, line):
     scenario = make_scenario(2)
-    post_comment(scenario, scenario.signatories[scenario.member_ids[0]])
+    member = scenario.signatories[scenario.member_ids[0]]
+    for _ in range(2):
+        comment = post_comment(scenario, member)
+        reply = post_comment(scenario, scenario.staff, answers=comment.id, audience=Audience.participants)
+    # Only the second thread needs an answer: the member wrote again, and staff added an internal note.
+    post_comment(scenario, scenario.staff, answers=post_comment(scenario, member, answers=reply.id).id)
     open_round(scenario, reservations)
     scenario.sign(1, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     scenario.carry(0)
