@@ -1,8 +1,8 @@
 """Answer what each company has chosen in a case: its letters, supplements and follow-ups.
 
 Only a signature of the company itself can widen a choice. Everything else can only narrow it: a voided
-signature, a removed public name, a merged record, and whatever was chosen from the same email address.
-Silence, declining and withdrawing change nothing. Callers check access.
+signature, a choice after signing, a removed public name, a merged record, and whatever was chosen from the
+same email address. Silence, declining and withdrawing change nothing. Callers check access.
 """
 
 from __future__ import annotations
@@ -121,6 +121,10 @@ def _load_histories(session: Session, campaign_id: str, ids: Iterable[str]) -> d
         key = row.member_id, row.letter_id
         latest[key] = max(row.at, latest.get(key, row.at))
         histories[row.member_id].append(_Choice(latest[key], row.consents, row.kind == "signature"))
+    duplicate_ids = tuple(merge.member_id for merge in merges)
+    for row in _query_signers_requests(session, campaign_id, duplicate_ids) if merges else ():
+        if row.member_id is None:
+            histories[row.owner_id].append(_Choice(row.confirmed_at, {"naming": str(row.naming)}))
     for merge in reversed(merges):
         if last := _combine(histories[merge.member_id]):
             histories[merge.into_id].append(_Choice(max(last.at, merge.at), last.consents))

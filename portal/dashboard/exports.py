@@ -11,11 +11,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.choices import load_choices
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import progress
-from portal.dashboard.company_table import load_all_companies
+from portal.dashboard.company_table import list_late_rounds, load_all_companies
 from portal.dashboard.filters import get_answer
 from portal.dashboard.last_contact import LastContact
 from portal.dashboard.progress import BoardRow
@@ -24,6 +25,8 @@ from portal.evidence import service as evidence
 from portal.letters.bundles import archive
 from portal.members import service as members
 from portal.sending.sign_on.queue import find_queue
+from portal.signoffs import tally
+from portal.signoffs.answers.narrowing import narrow_naming, narrow_signatures
 from portal.tasks import service as tasks
 from portal.tasks.service import (
     NextLink,
@@ -57,7 +60,13 @@ BOARD_COLUMNS: Final = (
     "email_state",
     "link_locked",
     "answer",
+    "naming",
 )
+_NAMING_LABELS: Final = {
+    "public": msg("Named publicly"),
+    "addressee": msg("Named to the recipient only"),
+    "unnamed": msg("Counted but not named"),
+}
 EXHIBIT_COLUMNS: Final = (
     "number",
     "title_en",
@@ -73,12 +82,30 @@ EXHIBIT_COLUMNS: Final = (
 )
 
 
+def describe_namings(session: Session, act: Actor, status: progress.CampaignStatus) -> dict[str, str]:
+    """Return each signatory's naming in words. A more private choice counts, even if made after issue."""
+    require_permission(act, Permission.board_read)
+    choices, labels = load_choices(session, status.campaign.id), {}
+    for view in filter(None, (status.round, *list_late_rounds(session, status))):
+        for key, answer in narrow_signatures(
+            session, view, tally.get_latest_answers(session, view.id)
+        ).items():
+            if answer.consents:
+                naming = narrow_naming(view, answer.consents.naming, choices.get(key))
+                labels[key] = _NAMING_LABELS[naming].render(act.language)
+    return labels
+
+
 def write_board_csv(
-    lines: Iterable[BoardRow], heard: Mapping[str, LastContact], *, with_works: bool = True
+    lines: Iterable[BoardRow],
+    heard: Mapping[str, LastContact],
+    *,
+    with_works: bool = True,
+    namings: Mapping[str, str] | None = None,
 ) -> bytes:
     """Return the board's *lines* as CSV, with each member's progress, last contact, signers and answer.
 
-    *heard* maps each member id to its last contact.
+    *heard* maps each member id to its last contact. *namings* comes from `describe_namings`.
     """
     rows: list[list[str | int]] = []
     for line in lines:
@@ -103,6 +130,7 @@ def write_board_csv(
                 "; ".join(signer.email_state or "" for signer in contact.signers),
                 "yes" if any(signer.is_locked for signer in contact.signers) else "",
                 get_answer(line, contact),
+                (namings or {}).get(line.member_id, ""),
             ]
         )
     header = [column for column in BOARD_COLUMNS if with_works or column != "works"]
@@ -199,6 +227,7 @@ def _collect_files(session: Session, act: Actor, *, campaign_id: str) -> dict[st
             board.lines,
             contacts,
             with_works=board.campaign.collects_works,
+            namings=describe_namings(session, act, board),
         ),
         "exhibits.csv": partial(
             write_exhibits_csv, evidence.list_exhibits(session, act, campaign_id=campaign_id)

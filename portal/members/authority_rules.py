@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import struct
 import unicodedata
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from enum import StrEnum
@@ -180,23 +181,19 @@ def _is_valid_png(data: bytes) -> bool:
 
 
 def _is_valid_jpeg(data: bytes) -> bool:
-    """Check for a frame header with an acceptable size and for the end marker (ITU-T T.81 annex B)."""
-    if not data.rstrip(b"\0").endswith(b"\xff\xd9"):
-        return False
-    return any(_is_size_allowed(width, height) for width, height in _read_frame_sizes(data))
+    """Check for a frame header with an acceptable size and for the end marker (ITU-T T.81 annex B).
 
-
-def _read_frame_sizes(data: bytes) -> Iterator[tuple[int, int]]:
-    """Yield the width and height from the first frame header, if one precedes the scan."""
-    offset = 2
+    Phones append their own data after the end marker. A thumbnail's marker, before the scan, does not count.
+    """
+    offset, sizes = 2, []
     while offset + 9 <= len(data) and data[offset] == 0xFF:
         marker, length = data[offset + 1], int.from_bytes(data[offset + 2 : offset + 4])
         if 0xC0 <= marker <= 0xCF and marker not in {0xC4, 0xC8, 0xCC}:
-            yield int.from_bytes(data[offset + 7 : offset + 9]), int.from_bytes(data[offset + 5 : offset + 7])
-            return
+            sizes.append(struct.unpack_from(">HH", data, offset + 5))
         if marker == 0xDA or length < 2:
-            return
-        offset += 2 + length
+            break
+        offset += 1 if marker == 0xFF else 2 + length  # Fill bytes may precede a marker.
+    return bool(sizes) and _is_size_allowed(*sizes[0]) and b"\xff\xd9" in data[offset:]
 
 
 def _is_size_allowed(width: int, height: int) -> bool:

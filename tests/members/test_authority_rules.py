@@ -109,6 +109,12 @@ def test_pdf_png_and_jpeg_are_detected_by_content():
     assert detect_document_type(jpeg()) == detect_document_type(jpeg(frame=b"\xc2")) == "image/jpeg"
 
 
+def test_jpeg_may_have_a_trailer_but_a_thumbnail_does_not_complete_it():
+    photo = b"\xff\xd8\xff\xe1" + struct.pack(">H", len(jpeg()) + 2) + jpeg() + jpeg()[2:]
+    assert detect_document_type(photo + b"\0\0Image_UTC_Data SEFT") == "image/jpeg"
+    assert detect_document_type(photo[:-2]) is None
+
+
 SVG = b'<svg xmlns="http://www.w3.org/2000/svg"><script>alert(1)</script></svg>'
 HTML = b"<!doctype html><script>alert(1)</script>"
 

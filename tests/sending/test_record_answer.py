@@ -95,7 +95,7 @@ def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):  # noqa: F811
     view = send(letter)
     add_colleague(letter)
     form = open_form(staff, view)
-    assert not form.html.xpath("//input[@name='listing']")
+    assert not form.html.xpath("//input[@name='listing'][@required]")
     upload = form.open(form.html.xpath("//a[.='Add a works list']/@href")[0])
     upload.press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv")).press("Submit this list")
     form = open_form(staff, view)
@@ -152,10 +152,60 @@ def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, sit
     view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2")
     Visitor(app, ORLA).sign()
     open_form(staff, view).press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
-    assert "select “Withdraw answer”" in " ".join(read_mail(JANE)[-1].split())
+    assert "select “Make our name more private”" in " ".join(read_mail(JANE)[-1].split())
     jane = Visitor(app)
     site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
     assert office.column("SELECT state FROM round") == ["carried"]
     assert len(list_signatories(app, office)) == 2
-    jane.start_session().follow("Withdraw answer").press("Withdraw")
-    assert [ACME in entry["names"].values() for entry in list_signatories(app, office)] == [False]
+    jane.start_session().follow("Make our name more private")
+    assert jane.press("Save").status == 422
+    for naming, label in (("addressee", "Named to the recipient only"), ("unnamed", "Counted but not named")):
+        jane.open(f"/rounds/{view.id}/naming").press("Save", naming=naming)
+        assert "A more private choice" in jane.text
+        assert re.search(f"{ACME}.*,{label}", staff.get(f"/campaigns/{view.campaign_id}/board.csv").text)
+    assert "Make our name more private" not in jane.text
+    assert [one["consent"] for one in list_signatories(app, office) if ACME in one["names"].values()] == [
+        "unnamed"
+    ]
+
+
+def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):  # noqa: F811
+    view = send(letter)
+    add_colleague(letter)
+    page = open_form(staff, view).press(APPROVE, naming="public", works_titles="1. Sun\n2. Moon\netc.")
+    assert "Listing of works : Select" in page.text
+    page = page.press(APPROVE, listing="public", shown_lines=None)
+    assert "Check the lines that are left out" in page.text
+    page = page.press(APPROVE)
+    assert "Paste or attach evidence" in page.text
+    assert not letter.column("SELECT id FROM works_submission")
+    for _attempt in range(2):
+        assert page.press(APPROVE, pasted=EMAIL).html.xpath("//main//li/bdi/text()") == ["Sun", "Moon"]
+
+
+def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, staff):  # noqa: F811
+    view = send(letter)
+    form, stale = open_form(staff, view), open_form(staff, view)
+    fields = {"pasted": EMAIL, "naming": "public", "listing": "public"}
+    form.press(APPROVE, works_titles="Sun\nMoon", **fields)
+    assert get_answer(letter, view).works == 2
+    page = stale.press(APPROVE, works_titles="Moon\nStar", **fields)
+    assert "list has changed" in page.text
+    page.press(APPROVE)
+    assert get_answer(letter, view).works == 3
+
+
+def test_approved_letter_leads_to_reopening_and_keeps_a_typed_form(app, site, office, staff):  # noqa: F811
+    view = office.send(
+        f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2", pause_at_deadline=True
+    )
+    Visitor(app, ORLA).sign()
+    form = open_form(staff, view)
+    site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
+    late = form.press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
+    assert (late.status, late.value("pasted").strip()) == (422, EMAIL)
+    reopening = form.open(form.path)
+    reopening.path = staff.get(form.path).location  # A browser posts to the URL with its query.
+    assert reopening.press("Reopen signing").path == form.path
+    late.press(APPROVE)
+    assert get_answer(office, view).approves

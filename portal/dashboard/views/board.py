@@ -51,5 +51,8 @@ def export(campaign_id: str) -> ResponseReturnValue:
     page = filters.select_board_page(
         spec, replace(get_table_listing(spec).wanted, page=1), campaign_board, last_contacts
     )
-    data = exports.write_board_csv(page.rows, last_contacts, with_works=status.campaign.collects_works)
+    namings = db.read(exports.describe_namings, act, status)
+    data = exports.write_board_csv(
+        page.rows, last_contacts, with_works=status.campaign.collects_works, namings=namings
+    )
     return make_download_response(data, "board.csv", "text/csv")

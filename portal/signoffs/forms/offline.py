@@ -23,7 +23,7 @@ from portal.core.permissions import Permission
 from portal.members.forms.authority import read_evidence_uploads
 from portal.members.service import EvidenceUpload
 from portal.signoffs.forms.printed_person import PrintedPersonFields
-from portal.signoffs.models import Decision
+from portal.signoffs.models import APPROVALS, Decision
 from portal.signoffs.offline.validation import MAX_NAME, PASTED_FILENAME, Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.web.forms import Form, StepUpForm, validate_year
@@ -31,7 +31,8 @@ from portal.web.jinja.filters import get_user_timezone
 
 
 def _require_choice(form: OfflineAnswerForm, field: Field) -> None:
-    if field.name in (form.required_choices.data or "").split() and not field.data:
+    has_titles = form.approves and (form.works_titles.data or "").strip()
+    if (has_titles or field.name in (form.required_choices.data or "").split()) and not field.data:
         raise ValidationError(_l("Select what the company agreed to."))
 
 
@@ -136,9 +137,9 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
             ("addressee", _l("Only the recipients")),
             ("withheld", _l("Nobody")),
         ],
-        render_kw={"required": True},
         validate_choice=False,
     )
+    works_titles = TextAreaField(_l("Company’s works, one title per line (optional)"))
     corrections = BooleanField(_l("Allow editorial corrections"))
     section = SelectField(_l("Relevant part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Reservation, as stated by the company"), [Optional(), Length(max=2_000)])
@@ -147,6 +148,11 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
     def require_choices(self, *, has_list: bool) -> None:
         """Make the next submission insist on the naming, and on the listing of a list."""
         self.required_choices.data = "naming listing" if has_list else "naming"
+        self.listing.render_kw = {"required": has_list}
+
+    @property
+    def approves(self) -> bool:
+        return self.decision.data in APPROVALS
 
     @property
     def answer_arguments(self) -> dict[str, Any]:

@@ -5,6 +5,7 @@ Consent is never assumed: anything that the member did not state defaults to the
 
 from __future__ import annotations
 
+import codecs
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -19,8 +20,8 @@ from portal.signoffs.consents import Listing, Naming
 
 MAX_NAME: Final = 200
 """Maximum length of a name or job title, in characters."""
-_ALLOWED_CONTROL_CHARS: Final = frozenset("\t\n\f\r\x1b")
-"""Control characters allowed in text and email files. ISO-2022-JP uses ESC to switch to Japanese."""
+_ALLOWED_CONTROL_CHARS: Final = frozenset("\t\n\f\r\x0e\x0f\x1b")
+"""Control characters allowed in text and email files. ISO 2022 switches scripts with SO, SI and ESC."""
 PASTED_FILENAME: Final = "pasted-text.txt"
 """The name under which pasted evidence is stored. It is staff's copy, so it is not called an email file."""
 _OUTLOOK_TYPE: Final = "application/vnd.ms-outlook"
@@ -112,8 +113,10 @@ def detect_evidence_type(data: bytes) -> str | None:
         return detected
     if data.startswith(_OLE_SIGNATURE) and _OUTLOOK_STREAM in data:
         return _OUTLOOK_TYPE
+    # UTF-8, Windows-1252, Shift_JIS and the like all have ASCII's control characters, and only those matter.
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
-        text = data.decode("utf-8")
+        text = data.decode("utf-16" if is_utf16 else "latin-1")
     except UnicodeDecodeError:
         return None
     is_text = all(char >= " " or char in _ALLOWED_CONTROL_CHARS for char in text) and not text.startswith(

@@ -29,7 +29,7 @@ MAILBOX_ENDPOINTS: Final = frozenset({"desk.home", "shell.switch", "identity.sig
 _RECORD_ENDPOINTS: Final[Mapping[str, str]] = {
     "signoffs": (
         "letter show sign withdraw lift object_to receipt receipt_json receipt_proof receipt_paper "
-        "proof_json image confirm_name"
+        "proof_json image confirm_name limit_naming"
     ),
     "letters": "show download signer_preview",
     "correspondence": "withdraw_name",

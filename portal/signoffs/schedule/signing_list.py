@@ -117,17 +117,24 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
 
 
 def _add_works(session: Session, act: Actor, saved: works.ListView, rows: Sequence[works.WorkRow]) -> bool:
-    """Add the titles that the list lacks, with any restriction that they last had. Return False if none."""
+    """Add the titles that the list lacks. Return False if none."""
     campaign_id, member_id = saved.campaign_id, saved.member_id
     draft = lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id)
-    listed = {part for title in draft.fields["title"] for part in _normalize_title(title)}
-    consents = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows(rows))
-    new = [
-        replace(row, consent=consent)
-        for row, consent in zip(rows, consents, strict=True)
-        if not listed.issuperset(_normalize_title(row.title))
-    ]
+    new = select_new_works(session, campaign_id, member_id, rows, draft.fields["title"])
     if new:
         lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
         works.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=new, add=True)
     return bool(new)
+
+
+def select_new_works(
+    session: Session, campaign_id: str, member_id: str, rows: Sequence[works.WorkRow], titles: Sequence[str]
+) -> list[works.WorkRow]:
+    """Return the *rows* that are not among *titles*, with any restriction that they last had."""
+    listed = {part for title in titles for part in _normalize_title(title)}
+    consents = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows(rows))
+    return [
+        replace(row, consent=consent)
+        for row, consent in zip(rows, consents, strict=True)
+        if not listed.issuperset(_normalize_title(row.title))
+    ]

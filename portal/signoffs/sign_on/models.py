@@ -87,7 +87,7 @@ class SignOnRequest(Base):
 
 
 class RetainedChoice(Base):
-    """The naming choice of a deleted request, which still limits a company that has the same signer."""
+    """A naming that limits a company: chosen after signing, or in its signer's deleted request."""
 
     __tablename__ = "retained_choice"
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 import io
 from typing import Any, Final
 
-from flask import render_template, request, send_file
+from flask import redirect, render_template, request, send_file, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, FieldError, NotFound, PortalError
+from portal.core.errors import Conflict, FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
@@ -26,7 +26,7 @@ from portal.signoffs.forms.offline import (
     OfflineWithdrawalForm,
     RejectOfflineAnswerForm,
 )
-from portal.signoffs.models import APPROVALS, Decision
+from portal.signoffs.models import Decision
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.queries import (
     OfflineAnswerView,
@@ -35,6 +35,7 @@ from portal.signoffs.offline.queries import (
     list_offline_answers,
     list_unconfirmed_answers,
 )
+from portal.signoffs.offline.typed_works import record_with_works
 from portal.signoffs.offline.validation import CHANNEL_LABELS, PASTED_FILENAME, Channel
 from portal.signoffs.offline.withdrawals import get_withdrawable_approval
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, get_current_digests, get_current_submission
@@ -43,12 +44,16 @@ from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names
+from portal.signoffs.schedule.signing_list import parse_titles
 from portal.signoffs.views.base import bp, get_section_headings, merge_form_errors, refresh_digest_fields
+from portal.signoffs.views.signing_list import read_typed_works
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
+from portal.works import service as works
+from portal.works.submissions.reuse import has_own_list
 
 _BUTTON_LABELS: Final = {
     Decision.approve.value: msg("Record approval and authority to send"),
@@ -87,7 +92,7 @@ def heard(round_id: str) -> ResponseReturnValue:
         "signoffs/heard.html",
         round=view,
         entered=offline_answers,
-        accepts_answers=view.accepts_answers(act.at),
+        accepts_answers=view.accepts_answers(act.at) or view.can_reopen,
         current_answers=answers,
         now=act.at,
         open_lines=sorted(
@@ -110,8 +115,8 @@ def record(round_id: str, member_id: str) -> ResponseReturnValue:
 def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
     """Record that a member withdrew its approval outside the portal."""
     act, form = current_actor(), OfflineWithdrawalForm()
-    if redirect := _submit(form, round_id, member_id):
-        return redirect
+    if response := _submit(form, round_id, member_id):
+        return response
     view = db.read(service.get_round, act, round_id=round_id)
     line, error_message = db.fetch(get_roll_line, round_id, member_id), None
     try:
@@ -145,12 +150,26 @@ def _submit(
                 "uploads": form.read_evidence(),
                 "files": current_installation().files,
             }
+            rows = _read_works(form) if isinstance(form, OfflineAnswerForm) and form.approves else []
             if form.confirm.data:
-                return _show_receipt(db.run(offline.record_confirmed_answer, form.verify_step_up(), **entry))
-            answer = db.run(offline.record_offline_answer, current_actor(), **entry)
+                act = form.verify_step_up()
+                return _show_receipt(
+                    db.run(record_with_works, act, offline.record_confirmed_answer, rows, **entry)
+                )
+            answer = db.run(record_with_works, current_actor(), offline.record_offline_answer, rows, **entry)
             message = msg("The details you entered have been recorded and will take effect once confirmed.")
             return flash_and_redirect(message, "signoffs.heard_answer", heard_id=answer.id)
     return None
+
+
+def _read_works(form: OfflineAnswerForm) -> list[works.WorkRow]:
+    """Return the typed works, once staff have seen any lines that do not look like titles."""
+    typed = read_typed_works(form)
+    if typed.doubted and not typed.is_seen:
+        message = msg("Check the lines that are left out, then record the answer again.")
+        raise ValidationError([FieldError("works_titles", message)])
+    wanted = {*typed.titles, *typed.kept}
+    return [row for row in parse_titles(form.works_titles.data or "") if row.title in wanted]
 
 
 def _show_receipt(receipt: ReceiptView) -> ResponseReturnValue:
@@ -187,6 +206,12 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     line = _get_roll_line(round_id, member_id)
+    current = db.fetch(tally.get_latest_answers_for, round_id, [member_id]).get(member_id)
+    is_own, reopens = current is not None and current.recorded is None, view.can_reopen
+    if reopens and not is_own and not form.is_submitted():
+        return redirect(
+            url_for("signoffs.extend", round_id=round_id, next=request.full_path.rstrip("?")), 303
+        )
     submission = db.fetch(get_current_submission, view.campaign_id, member_id)
     revision = db.read(drafting.get_revision, act, revision_id=view.revision_id)
     language = order_languages(revision.document.languages, current_language())[0]
@@ -205,14 +230,14 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
     )
     problems = merge_form_errors(stale_errors, form.problems)
     form.key.data = form.key.data or new_id()
-    current = db.fetch(tally.get_latest_answers_for, round_id, [member_id]).get(member_id)
     page = render_template(
         "signoffs/record.html",
         round=view,
         line=line,
         works=submission.works,
         has_list=has_list,
-        approves=form.decision.data in APPROVALS,
+        takes_titles=has_schedule(view.frame) and not db.fetch(has_own_list, view.campaign_id, member_id),
+        approves=form.approves,
         button_label=_BUTTON_LABELS[form.decision.data],
         changed_at=None if _is_first_version(view) else changed_at,
         prints_signer=view.frame.get("presentation", {}).get("signatories") == "signers"
@@ -224,7 +249,8 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
         accepts_answers=view.accepts_answers(act.at),
         current_answer=current,
         earlier=db.fetch(get_earlier_consents, view, member_id),
-        own=current is not None and current.recorded is None,
+        own=is_own,
+        reopens=reopens,
     )
     return page, 422 if problems or form.errors else 200
 
@@ -240,7 +266,17 @@ def _read_pasted_text(view: OfflineAnswerView) -> str:
     first = view.files[0]
     if first["name"] != PASTED_FILENAME:
         return ""
-    return current_installation().files.get(first["sha256"]).decode()
+    return current_installation().files.get(first["sha256"]).decode(errors="replace")
+
+
+def _list_titles_to_check(act: Actor, view: OfflineAnswerView, round_: RoundView) -> list[str]:
+    """Return the titles of a pending approval's list, if staff entered it, for the colleague who confirms."""
+    if not (view.state == "waiting" and view.content["consents"] and act.may(Permission.answer_confirm)):
+        return []
+    latest = db.fetch(works.get_latest_submission, round_.campaign_id, view.member_id)
+    if not (latest and latest.by_staff and latest.digest == view.shown["submission"]):
+        return []
+    return list(db.fetch(works.load_submission_rows, latest.id).fields["title"])
 
 
 def _render_offline_answer(
@@ -259,6 +295,7 @@ def _render_offline_answer(
     page = render_template(
         "signoffs/heard_answer.html",
         answer=view,
+        titles=_list_titles_to_check(act, view, round_),
         pasted=_read_pasted_text(view),
         round=round_,
         earlier=db.fetch(get_earlier_consents, round_, view.member_id),

@@ -21,6 +21,7 @@ from portal.signoffs.answers.service import is_answer_recorded
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm
+from portal.signoffs.forms.offline import OfflineAnswerForm
 from portal.signoffs.schedule import signing_list
 from portal.signoffs.schedule.earlier_lists import copy_earlier_list
 from portal.signoffs.schedule.typed_titles import is_doubtful
@@ -53,7 +54,7 @@ class _TypedWorks:
     is_table: bool = False
 
 
-def read_typed_works(form: SignoffForm) -> _TypedWorks:
+def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> _TypedWorks:
     """Read the titles typed with an approval. Raises `ValidationError` if they cannot be listed."""
     text = form.works_titles.data or "" if form.approves else ""
     lines = [line for line in text.splitlines() if line.strip()]
@@ -79,6 +80,8 @@ def read_typed_works(form: SignoffForm) -> _TypedWorks:
 def _review_typed_works(form: Form) -> _TypedWorks | None:
     """Return the typed works that sending the form would submit, if it is an answer and they are valid."""
     try:
+        if isinstance(form, OfflineAnswerForm):
+            return read_typed_works(form)
         return read_typed_works(form) if isinstance(form, SignoffForm) and form.shown_list.data else None
     except ValidationError:
         return None

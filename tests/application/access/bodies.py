@@ -488,6 +488,7 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.end_correction": _pending_correction,
     "signoffs.leave": {"reason": ""},
     "signoffs.confirm_name": _confirm_name,
+    "signoffs.limit_naming": lambda _world: {"naming": "unnamed"},
     "signoffs.lift": _lift_reservation,
     "signoffs.object_to": lambda world: {"shown": _round(world, "corrected_round_id").revision_digest},
     "signoffs.remind": {"all": "yes"},

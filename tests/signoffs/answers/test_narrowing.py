@@ -1,16 +1,20 @@
 """A later, narrower choice applies to a member's signature until the letter is numbered."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.choices import load_choices
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict
+from portal.core.errors import Conflict, Forbidden, StaleDataError, ValidationError
+from portal.core.permissions import Role
 from portal.members.models import Merged
 from portal.signoffs import service as signoffs
-from portal.signoffs.schedule.entries import list_entries
+from portal.signoffs.answers.later_naming import limit_naming
+from portal.signoffs.schedule.entries import list_entries, require_entries_seen
 from portal.works.service import ScheduleRow
 from tests.signoffs.scenario import AT, CONSENTS
 
@@ -74,3 +78,47 @@ def test_joint_issuer_lifts_the_block_by_signing_again(scenario):
     scenario.sign(0, at=AT + timedelta(seconds=1))
     scenario.carry(1)
     assert scenario.countersign().state == "complete"
+
+
+def limit(scenario, member, naming):
+    act = scenario.signatories[scenario.member_ids[member]]
+    db.run(limit_naming, act, round_id=scenario.round.id, naming=naming)
+
+
+def test_signatory_shows_less_between_two_officers_but_not_after_numbering(scenario):
+    scenario.open(officers_needed=2)
+    view = scenario.carry()
+    scenario.countersign(0)
+    shown = " ".join(".".join([one.line.member_id, *one.digests]) for one in db.fetch(list_entries, view, AT))
+    limit(scenario, 0, "unnamed")
+    limit(scenario, 0, "addressee")
+    limit(scenario, 1, "addressee")
+    with pytest.raises(ValidationError):
+        limit(scenario, 1, "public")
+    with pytest.raises(StaleDataError, match="changed how it is named"):
+        db.fetch(require_entries_seen, view, AT, shown)
+    scenario.countersign(1)
+    sealed = {signoff.member_id: signoff.consents.naming for signoff in scenario.freeze().signoffs}
+    assert [sealed[key] for key in scenario.member_ids] == ["unnamed", "addressee", "public"]
+    with pytest.raises(Conflict, match="already has a reference number"):
+        limit(scenario, 2, "unnamed")
+
+
+def test_joint_issuer_non_signer_colleague_and_staff_cannot_limit_naming(scenario):
+    sign_all(scenario, issuers=scenario.member_ids[:1])
+    for member, message in enumerate(["joint issuer", "has not signed"]):
+        with pytest.raises(Conflict, match=message):
+            limit(scenario, member, "unnamed")
+    colleague = replace(scenario.signatories[scenario.member_ids[2]], roles=frozenset({Role.contributor}))
+    for act in (colleague, scenario.staff):
+        with pytest.raises(Forbidden):
+            db.run(limit_naming, act, round_id=scenario.round.id, naming="unnamed")
+
+
+def test_limited_naming_survives_a_merge(scenario):
+    scenario.open()
+    scenario.carry()
+    limit(scenario, 2, "unnamed")
+    narrow_first(scenario)
+    first = scenario.member_ids[0]
+    assert db.fetch(load_choices, scenario.campaign_id, [first])[first]["naming"] == "unnamed"

@@ -66,7 +66,8 @@ def test_missing_offline_consents_default_to_narrowest_choice():
     [
         (PDF, "application/pdf"), (MAIL.encode(), "text/plain"), (MAIL.encode("iso-2022-jp"), "text/plain"),
         (b"He said yes.", "text/plain"), (b"\x00\x01", None), (b"MZ\x90\x00", None), (b"%PDF-1.7 cut off", None),
-        (b"\x89PNG\r\n\x1a\n cut off", None), (b"\x07", None),
+        (b"\x89PNG\r\n\x1a\n cut off", None), (b"\x07", None), ("Oui, signé".encode("cp1252"), "text/plain"),
+        (MAIL.encode("shift_jis"), "text/plain"), (MAIL.encode("utf-16"), "text/plain"), (b"\xff\xfe\x00", None),
     ],
 )  # fmt: skip
 def test_evidence_type_is_detected_from_file_content(data, kind):

@@ -1,0 +1,52 @@
+"""Submit the titles that came with an offline approval, in the transaction that records it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Any, TypeVar
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor, require_permission
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.signoffs.models import Round
+from portal.signoffs.offline.models import OfflineAnswer
+from portal.signoffs.preconditions import get_current_submission, require_current, require_open
+from portal.signoffs.rounds.queries import build_round_view, get_round_row
+from portal.signoffs.schedule.earlier_lists import provide_list
+from portal.signoffs.schedule.signing_list import select_new_works
+from portal.works import service as works
+
+_T = TypeVar("_T")
+
+
+def record_with_works(
+    session: Session, act: Actor, record: Callable[..., _T], rows: Sequence[works.WorkRow], **answer: Any
+) -> _T:
+    """Add *rows* to the list that was shown, and call *record* with an *answer* that covers the new list.
+
+    *answer* has the arguments of `record_offline_answer`. Raises `Conflict` if the company has its own list.
+    """
+    if not rows:
+        return record(session, act, **answer)
+    require_permission(act, Permission.answer_record)
+    round_id, member_id = answer["round_id"], answer["member_id"]
+    campaign_id = drafting.load_letter(session, get_round_row(session, round_id).letter_id).campaign_id
+    campaigns.lock_campaign(session, campaign_id)  # Before the round, as everywhere.
+    view = build_round_view(session, db.lock_row(session, Round, round_id))
+    if session.scalar(sa.select(OfflineAnswer.id).filter_by(round_id=round_id, key=answer["key"])):
+        return record(session, act, **answer)
+    require_open(view, act)
+    campaigns.require_collects_works(session, campaign_id)
+    current = get_current_submission(session, campaign_id, member_id)
+    require_current(view, current, answer["shown"])
+    listed = list(works.load_submission_rows(session, current.id)) if current.id else []
+    if new := select_new_works(session, campaign_id, member_id, rows, [row.title for row in listed]):
+        added = provide_list(session, act, campaign_id=campaign_id, member_id=member_id, rows=listed + new)
+        answer["shown"] = replace(answer["shown"], submission=added.digest)
+    return record(session, act, **answer)
