@@ -10,6 +10,9 @@ from portal.drafting.antitrust.holds import select_pending_count
 from portal.drafting.discussion.comments import count_answered_threads_in
 from portal.drafting.discussion.policy import select_open_count
 
+MAX_RECOMMENDED_DEMANDS = 6
+"""The number of demands above which earlier releases warned."""
+
 
 @db.cached_query
 def count_pending_holds(session: Session, campaign_id: str) -> int:

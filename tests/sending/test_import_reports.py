@@ -52,9 +52,3 @@ def test_saved_import_is_reported_until_the_next_revision(site, kind):  # noqa: 
     assert "Struck-through" not in page
     publish(user, letter_id)
     assert NOTE not in read_review(user, letter_id)
-
-
-@pytest.mark.parametrize("head", ["To: Ms Pike Mr Roe", "関税局 御中\n\n畑様 森様"])
-def test_review_repeats_merged_recipients(site, head):  # noqa: F811  # the fixture
-    user = Secretary(site).start(text=f"{head}\n\n{PLAIN}").submit()
-    assert f"Recipient: “{head.splitlines()[-1]}”" in read_review(user, user.response.location.split("/")[2])

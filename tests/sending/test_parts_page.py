@@ -187,13 +187,13 @@ def test_blocks_are_joined_and_split_and_keep_their_labels(user):
     assert "Please wait. We are late.\n\nDo call.\n\nWe can meet. {.enclosure}" in text
 
 
-@pytest.mark.parametrize(("label", "remains"), [("body", True), ("signature", False)])
-def test_review_repeats_a_doubt_unless_it_was_corrected(user, label, remains):
+@pytest.mark.parametrize("label", ["body", "signature"])
+def test_review_does_not_repeat_a_doubt_about_a_kept_or_relabelled_line(user, label):
     assert "Check this label" in user.start(text="Re: Locks\n\nPlease wait for us.\n\nBargefolk").page
     signers = user.submit(part_3=label).response.location
     review = user.client.get(signers.replace("signers", "review") + "?sign_on=1")
     assert review.status_code == 200
-    assert ("Body: “Bargefolk”" in review.text) is remains
+    assert "wrong part of the letter" not in review.text
 
 
 def test_review_does_not_repeat_an_accepted_subject(user):

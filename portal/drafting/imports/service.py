@@ -16,7 +16,6 @@ from portal.core.permissions import Permission
 from portal.drafting import service, working_copy
 from portal.drafting.finished_pdf import attach_pdf, store_pdf
 from portal.drafting.images import store_images
-from portal.drafting.imports.conventions import RECIPIENT_LABEL
 from portal.drafting.imports.losses import ImportNotice, Loss, summarize_losses
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignment, Part
 from portal.drafting.imports.passages import split_passages
@@ -101,12 +100,7 @@ def create_imported_letter(
     title = campaigns.get_campaign(session, act, campaign_id).title
     document = imported.to_document(str(get_localized_text(title, next(iter(imported.texts)))))
     notices = [asdict(notice) for notice in imported.notices]
-    # The import has asked about the subject, which heads every later page, so Review does not ask again.
-    doubts = [
-        [block.text, block.part]
-        for block in imported.assignments
-        if block.is_doubtful and block.part is not Part.subject
-    ]
+    doubts = [[block.text, block.part] for block in imported.assignments if block.is_doubtful]
     letter = _add_own_letter(
         session,
         act,
@@ -246,35 +240,23 @@ def list_import_notices(letter: LetterView) -> tuple[ImportNotice, ...]:
 def list_remaining_doubts(
     letter: LetterView, document: Document, addressee: Mapping[str, Any]
 ) -> list[Assignment]:
-    """Return the import's doubtful guesses that still apply, until the next revision. For staff only."""
+    """Return the doubtful blocks that the import left out, until the next revision. For staff only.
+
+    Blocks that were kept or typed in again can be checked in the letter itself.
+    """
     if not (doubts := _get_report(letter).get("doubts")):
         return []
-    passages = [p for sections in document.sections.values() for p in split_passages(list_entries(sections))]
-    printed = {
-        Part.body: [passage.text for passage in passages if passage.kind is BlockKind.paragraph],
-        Part.reference: [passage.text for passage in passages if passage.kind is BlockKind.reference],
-        Part.closing: [passage.text for passage in passages if passage.kind is BlockKind.closing],
-        Part.subject: list(document.subject.values()),
-        Part.recipient: [
-            *(line for key in ("names", "person", "office") for line in (addressee.get(key) or {}).values()),
-            *(line for lines in (addressee.get("address") or {}).values() for line in lines),
-            *(addressee.get("recipients") or ()),
-        ],
+    retained = {
+        *(p.text for sections in document.sections.values() for p in split_passages(list_entries(sections))),
+        *document.subject.values(),
+        *(line for key in ("names", "person", "office") for line in (addressee.get(key) or {}).values()),
+        *(line for lines in (addressee.get("address") or {}).values() for line in lines),
+        *(addressee.get("recipients") or ()),
     }
-    enclosures = [passage.text for passage in passages if passage.kind is BlockKind.enclosure]
-    retained = {*enclosures, *(line for lines in printed.values() for line in lines)}
-
-    def remains(lines: list[str], part: Part) -> bool:
-        if part is Part.recipient:  # Its label is dropped, and a further address is joined into one line.
-            label = RECIPIENT_LABEL.match(lines[-1])
-            words = set(lines[-1][label.end() if label else 0 :].split())
-            return any(words <= set(line.split()) for line in printed[part])
-        return lines[-1] in printed[part] if part in printed else lines[-1] not in retained
-
     return [
         Assignment(text, Part(part), is_doubtful=True)
         for text, part in doubts
-        if remains(text.splitlines(), Part(part))
+        if part in REPLACED_PARTS and text.splitlines()[-1] not in retained
     ]
 
 

@@ -29,7 +29,7 @@ CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
     ("example", msg("At least one observed fact is supported by an exhibit."), content_checks.check_example),
     ("law", msg("Specific legal provisions are cited."), content_checks.check_law),
     ("frame", msg("The recipient’s arguments are addressed."), content_checks.check_counter_arguments),
-    ("demands", msg("The demands form a short, numbered list."), content_checks.check_demand_count),
+    ("demands", msg("The demands form a numbered list."), content_checks.check_demand_count),
     ("concrete", msg("Each demand asks for a specific action."), content_checks.check_concrete_demands),
     ("talks", msg("The letter invites the recipient to negotiate."), content_checks.check_talks_offer),
     (

@@ -19,9 +19,6 @@ from portal.drafting.readiness.context import (
     normalize_for_matching,
 )
 
-MAX_RECOMMENDED_DEMANDS: Final = 6
-"""The recommended maximum number of demands. With more, the addressee answers only the easiest."""
-_MAX_REQUESTS: Final = 3
 _LITIGATION_DEMANDS: Final = frozenset({"preserve-evidence", "delete-copies"})
 
 
@@ -178,14 +175,11 @@ def check_talks_offer(reading: CheckContext) -> Iterator[CheckResult]:
 
 
 def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
-    """Check that there are demands, but not too many, and that a request does not prepare a lawsuit."""
+    """Check that there are demands, and that a request does not prepare a lawsuit."""
     count = len(reading.given.document.demands(reading.languages[0]))
     is_request = reading.brief.tone is Tone.request
     if not count:
         yield CheckResult("demands", Severity.mind, msg("The letter has no demands."), "text")
-    elif count > (_MAX_REQUESTS if is_request else MAX_RECOMMENDED_DEMANDS):
-        message = msg("The letter has %(n)s demands. Consider making fewer.", n=count)
-        yield CheckResult("demands", Severity.mind, message, "text")
     for passage in reading.get_passages(reading.languages[0]):
         if is_request and passage.source and passage.source.id in _LITIGATION_DEMANDS:
             message = msg("This demand suggests legal action. Leave it out of a request letter.")

@@ -41,7 +41,7 @@ COMPANY_HEADINGS: Final = split_headings(
     "|firma|unternehmen|société|entreprise|empresa|회사|회사명|公司|公司名称"
 )
 WEAK_COMPANY_HEADINGS: Final = split_headings(
-    "affiliation|account|org|publisher|studio|所属|所属先|組織|名称"
+    "affiliation|account|org|publisher|press|publishing house|studio|所属|所属先|組織|名称"
 )
 
 EMAIL_FIELD: Final = TableField(

@@ -111,7 +111,7 @@ _FIELDS: Final = (
          "organization", "organisation", "account name", "business name", "corporate name", "entity name",
          "member company", "member name", "publisher name", "studio name", "employer", "current employer",
          "firma", "firmenname", "unternehmen", "société", "entreprise", "raison sociale", "empresa"),
-        ("publisher", "studio", "firm", "name", "member"),
+        ("publisher", "publishing house", "studio", "firm", "press", "name", "member"),
     ),
     TableField(
         "name_ja", msg("Legal name (Japanese)"),

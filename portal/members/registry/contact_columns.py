@@ -92,10 +92,13 @@ def add_contact_columns(
         if notice not in layout.notices
         and (notice.code != "guessed-column" or table.missing or contacts.report.guessed)
     ]
-    # "Name" beside "Studio" is no longer a rival for the company once it is read as the person.
-    is_resolved = all(mapped.layout.fields)
-    earlier = (notice for notice in layout.notices if not (is_resolved and notice.code == "ambiguous-column"))
-    notices = (*earlier, *guesses)
+    # A column is no longer a rival once it is read as something else, or the user has chosen to ignore it.
+    settled = {str(position + 1) for position in columns}
+    notices = tuple(
+        notice
+        for notice in (*layout.notices, *guesses)
+        if str(notice.message.params.get("unused")).partition(" ")[0] not in settled
+    )
     return replace(mapped, layout=replace(mapped.layout, guessed=layout.guessed, notices=notices))
 
 

@@ -96,7 +96,8 @@ def parse_cell_text(column: WorkField, cell: str) -> str:
     ):
         raise CellError(
             msg(
-                "The character %(code)s cannot be printed in the letter PDF. Use a different character.",
+                "The character %(code)s cannot be printed in the letter PDF. "
+                "Write the title or name in Latin letters, or remove it.",
                 code=code,
             )
         )

@@ -212,12 +212,11 @@ def test_defect_is_reported_by_expected_readiness_checks_only(name):
     assert all(item.fix for item in items)
 
 
-def test_request_with_many_demands_or_a_litigation_hold_is_reported():
+def test_request_is_reported_for_a_litigation_hold_but_not_for_many_demands():
     request = replace(load_example_brief("us"), tone=Tone.request)
     draft = compose_draft(request, NAMES, on=TODAY)
     letter = replace(GOOD, document=draft.document, brief=request, origins=draft.origins)
     assert [str(item.located_message) for item in run_readiness_checks(letter) if item.code == "demands"] == [
-        "The letter has 6 demands. Consider making fewer.",
         "Demand 4: This demand suggests legal action. Leave it out of a request letter.",
     ]
 

@@ -4,6 +4,8 @@ import pytest
 
 from portal import db
 from portal.core.permissions import Role
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.headings import normalize_header
 from portal.members import service as members
 from portal.members.registry.spreadsheet import read_members_csv
 from tests.conftest import make_actor
@@ -22,6 +24,9 @@ def get_contact(entry):
     ("text", "title"),
     [
         (SHEET, "Director"),
+        (SHEET.replace("Studio", "Press"), "Director"),
+        (f"Name,Press,Email\nIda Voss,Otter,{IDA}", ""),
+        (f"Company,Press,Contact,Email\nOtter,Weekly,Ida Voss,{IDA}", ""),
         (f"Member,Name,Email,Role\nOtter,Ida Voss,{IDA},CEO", "CEO"),
         (f"Name,Org,Email,Role\nIda Voss,Otter,{IDA},Manager", ""),
         (f"Member,Name,Email,Role,Title\nOtter,Ida Voss,{IDA},Director,CEO", "CEO"),
@@ -107,3 +112,16 @@ def test_contact_gets_own_address_and_the_other_is_reported(cells):
 @pytest.mark.parametrize("rows", ["Otter,Yes", "Otter,M012", "Otter,Gold\nWren,Gold", "Otter Ltd,Ida Voss"])
 def test_name_is_the_company_if_member_holds_something_else(rows):
     assert read_members_csv(f"Name,Member\n{rows}").rows[0].names["en"] == rows.partition(",")[0]
+
+
+@pytest.mark.parametrize("field", ["copied", None])
+def test_column_with_a_saved_choice_is_not_reported_as_unread(field):
+    text = (
+        "会社名,代表者名,役職,メールアドレス,担当者名,担当者メールアドレス\n"
+        f"川獺出版,水城 彩,社長,{IDA},林 恵,hayashi@otter.example"
+    )
+    choices = ImportChoices(saved_columns={normalize_header("担当者メールアドレス"): field})
+    first, second = read_members_csv(text).report, read_members_csv(text, choices=choices).report
+    assert any("only column 4" in str(notice.message) for notice in first.notices)
+    assert (second.fields[3], second.fields[5]) == ("contact_email", field)
+    assert not any("担当者メールアドレス" in str(notice.message) for notice in second.notices)

@@ -13,6 +13,7 @@ def test_title_with_character_missing_from_fonts_is_rejected(title, code):
     result = spreadsheet.read_works_file(f"title,kind,year\n{title},tv,2001\n髙橋の森,tv,2002\n".encode())
     assert [row.title for row in result.rows] == ["髙橋の森"]
     assert result.left_out == 1
+    assert "in Latin letters, or remove it" in str(result.problems[0].sentence)
     assert any(code in str(problem.sentence) for problem in result.problems)
 
 
