@@ -121,3 +121,14 @@ def test_notices_about_withholding_appear_only_after_a_private_choice(
         expect(notices).to_have_count(0)
         page.get_by_label("Do not name us").check()
         expect(notices).to_have_count(2)
+
+
+def test_sign_button_never_covers_a_naming_choice_on_a_laptop(browser: Browser, link_url: str) -> None:
+    with browser.new_context() as context:
+        page = context.new_page()
+        page.goto(link_url)
+        for height in (550, 650, 720, 800, 850):
+            page.set_viewport_size({"width": 1280, "height": height})
+            field, foot = page.locator("#naming").bounding_box(), page.locator(".signing-foot").bounding_box()
+            assert field["y"] + field["height"] <= foot["y"], height
+        page.goto(link_url.split("/", 3)[0] + "//" + link_url.split("/")[2])
