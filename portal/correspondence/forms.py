@@ -40,6 +40,10 @@ class LetterEmailForm(Form):
     note = TextAreaField(_l("Cover note"), [InputRequired()])
     seen = HiddenField()
     """The `portal.correspondence.letter_email.EmailDraft.version` that the page showed."""
+    default_note = HiddenField()
+    """The cover note that the page offered, from which the user's edits can be told."""
+    earlier_note = HiddenField()
+    """An edited note that could not be carried over to this edition. It is shown but not sent."""
 
 
 class DispatchForm(Form):

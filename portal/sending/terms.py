@@ -5,7 +5,7 @@ The assurance level, letter options and joint issuers are not here, because the 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -109,19 +109,28 @@ def find_case_terms(session: Session, act: Actor, *, campaign_id: str) -> Terms 
 
 
 def find_last_rule(session: Session, act: Actor) -> Mapping[str, Any] | None:
-    """Return the rule of the newest letter sent from Review, unless it names companies or was not chosen.
+    """Return the newest rule that staff chose on Review and that names no companies."""
+    rules = (view.chosen_rule for view in _iter_reviewed_rounds(session, act))
+    return next((rule for rule in rules if not list_named_members(rule)), None)
 
-    Staff choose no rule for a supplement, or for a letter that has only a sign-on link.
+
+def find_last_visibility(session: Session, act: Actor) -> signoffs.Visibility:
+    """Return what members see of each other on the newest letter sent from Review, or else the count."""
+    return next((view.visibility for view in _iter_reviewed_rounds(session, act)), signoffs.Visibility.counts)
+
+
+def _iter_reviewed_rounds(session: Session, act: Actor) -> Iterator[signoffs.RoundView]:
+    """Yield the latest round of each letter whose terms staff chose on Review, newest letter first.
+
+    They choose none for a supplement, or for a letter that has only a sign-on link.
     """
     require_permission(act, Permission.round_open)
     for letter_id in session.scalars(
         sa.select(LetterTerms.letter_id).order_by(LetterTerms.letter_id.desc())
     ).all():
         for view in signoffs.list_letter_rounds(session, letter_id)[:1]:
-            is_general = "supplements" not in view.frame and not list_named_members(view.chosen_rule)
-            if is_general and signoffs.get_roll(session, view.id):
-                return view.chosen_rule
-    return None
+            if "supplements" not in view.frame and signoffs.get_roll(session, view.id):
+                yield view
 
 
 def _reuse(terms: Terms, act: Actor, merged: Mapping[str, str]) -> Terms:

@@ -1,4 +1,4 @@
-"""Leaving Review by a link or by another form loses nothing that was entered."""
+"""Reloading New letter or Review, or leaving Review, loses nothing that was entered."""
 
 import threading
 from collections.abc import Iterator
@@ -44,3 +44,30 @@ def test_links_and_the_language_switch_keep_the_entries(page: Page) -> None:
     page.get_by_role("button", name="Japanese").click()
     expect(page.get_by_label("過半数")).to_be_checked(timeout=30_000)
     expect(message).to_have_value("Before the switch")
+
+
+def test_review_survives_a_reload(page: Page) -> None:
+    with page.expect_response(lambda response: "keep=1" in response.url):
+        page.locator("#message").fill("Please sign soon")
+    page.reload()
+    expect(page.locator("#message")).to_have_value("Please sign soon")
+
+
+def test_new_letter_survives_a_reload_and_the_next_one_starts_empty(page: Page) -> None:
+    url, text = page.url.split("/drafts/")[0] + "/letters/new", page.locator("#text")
+    page.goto(url)
+    for action in (
+        lambda: page.locator("#addressee").fill("Canal Trust"),
+        lambda: text.fill("Please wait for us."),
+        lambda: (text.press("Control+a"), page.get_by_role("button", name="Bold").click()),
+    ):
+        with page.expect_response(lambda response: "keep=1" in response.url):
+            action()
+        page.reload()
+    expect(text.locator("strong")).to_have_text("Please wait for us.")
+    expect(page.locator("#addressee")).to_have_value("Canal Trust")
+    expect(page.locator("#from_editor")).to_have_value("1")
+    page.get_by_role("button", name="Continue").click()
+    expect(page.locator("#subject")).to_be_visible(timeout=30_000)
+    page.goto(url)
+    expect(text).to_have_text("")

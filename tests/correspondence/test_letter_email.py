@@ -445,3 +445,24 @@ def test_public_edition_can_be_emailed_and_stays_the_default(office):
     assert attachment.get_content() == office.house.files.get(public.file_digest)
     assert "Public edition" in office.read(f"/deliveries/{office.correspondence().deliveries[-1].id}")
     assert "The public edition is attached" in office.read(office.path)
+
+
+def test_entries_survive_switching_the_edition_until_the_letter_is_sent(office):
+    public = f"{office.path}?edition=public"
+    default = office.open_form(public)["note"].strip()
+    form = office.open_form() | {"to": TO, "cc": CC, "subject": "Our filing"}
+    form["note"] = f"As promised.\n\n{form['note'].strip()}"
+    assert office.client.post(f"{office.path}?keep=1", data=form).status_code == 204
+    switched = office.open_form(public)
+    assert [switched[name] for name in ("to", "cc", "subject")] == [TO, CC, "Our filing"]
+    assert switched["note"].strip() == f"As promised.\n\n{default}"
+    office.client.post(f"{public}&keep=1", data=switched)
+    assert office.open_form()["note"].strip() == form["note"]
+
+    form["note"] = form["note"].replace("do not publish", "never name Otter or publish")
+    office.client.post(f"{office.path}?keep=1", data=form)
+    switched = office.open_form(public)
+    assert switched["note"].strip() == default
+    assert "never name Otter" in switched["earlier_note"]
+    assert office.client.post(public, data=switched).status_code == 303
+    assert office.open_form(public)["subject"] != "Our filing"

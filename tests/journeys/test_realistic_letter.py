@@ -302,7 +302,7 @@ def send_to_recipient(journey, secretary, relay):
     secretary.press("Send to recipient")
     secretary.fill("To", RECIPIENT)
     journey.wishes.recipients.add(RECIPIENT)
-    with secretary.page.expect_request(lambda request: request.method == "POST") as submission:
+    with secretary.page.expect_request(lambda request: request.is_navigation_request()) as submission:
         secretary.press("Send letter")
     counts = secretary.take_counts()
     assert counts.is_within(SEND_TO_RECIPIENT), f"Send to recipient: {counts}"

@@ -39,10 +39,19 @@ def test_new_letter_offers_the_last_rule_unless_it_names_companies(site, office,
     if is_named:
         page = press(site, page, 200, customize="1")
     deadline = read_review_form(page)["deadline"][0][:11] + "03:21"
-    press(site, page, 303, send="1", deadline=deadline, **(named if is_named else {"threshold": "unanimity"}))
+    press(
+        site,
+        page,
+        303,
+        send="1",
+        deadline=deadline,
+        visibility="names",
+        **(named if is_named else {"threshold": "unanimity"}),
+    )
     start_letter(office)
     fields = read_review_form(open_review(site))
     assert fields["threshold"] == [offered]
+    assert fields["visibility"] == ["names"]
     assert fields["deadline"] != [deadline]
 
 

@@ -12,6 +12,7 @@ from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms, labels, letter_email, service
 from portal.correspondence.models import DeliveryChannel, DeliveryState
+from portal.correspondence.note_edits import carry_note_edits
 from portal.correspondence.views.base import (
     STATE_LABELS,
     STATE_TONES,
@@ -32,6 +33,7 @@ from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
+from portal.web.unsent_forms import load_form, store_form
 
 
 @bp.app_template_global()
@@ -60,11 +62,17 @@ def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
 
 @route(bp, "/issues/<issue_id>/send", Permission.delivery_record, methods=("GET", "POST"))
 def send(issue_id: str) -> ResponseReturnValue:
-    """Show the email as it will arrive, and send it."""
+    """Show the email as it will arrive, and send it. A POST with ``keep`` only keeps the entries."""
     act, installation = current_actor(), current_installation().current()
     edition = _choose_edition(issue_id)
     draft = db.read(letter_email.build_draft, act, issue_id=issue_id, house=installation, edition=edition)
-    form = forms.LetterEmailForm(data=_get_email_defaults(draft))
+    key = f"{issue_id}:{len(draft.earlier)}"  # Once the letter is sent, the next email starts afresh.
+    if request.method == "POST" and "default_note" in request.form:
+        store_form(key)
+    if request.method == "POST" and "keep" in request.args:
+        return "", 204
+    defaults = _get_email_defaults(draft) | _restore_email(key, draft) | {"default_note": draft.note}
+    form = forms.LetterEmailForm(data=defaults)
     email = letter_email.LetterEmail(
         [form.to.data or ""], [form.cc.data or ""], form.subject.data, form.note.data, edition
     )
@@ -99,6 +107,16 @@ def send(issue_id: str) -> ResponseReturnValue:
         else msg("The email will appear in the test inbox.")
     )
     return flash_and_redirect(message, "signoffs.show", round_id=draft.issue.round_id)
+
+
+def _restore_email(key: str, draft: letter_email.EmailDraft) -> dict[str, str]:
+    """Return the unsent entries, with the cover note adapted to the edition that is now attached."""
+    if request.method == "POST" or not (entries := load_form(key)):
+        return {}
+    typed = entries.get("note", "")
+    note = carry_note_edits(typed, entries.get("default_note", ""), draft.note)
+    notes = {"note": draft.note, "earlier_note": typed} if note is None else {"note": note}
+    return entries.to_dict() | notes
 
 
 def _choose_edition(issue_id: str) -> EditionKind:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from flask import redirect, render_template, url_for
+from flask import g, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import Actor
+from portal.core.digest import digest_of
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
@@ -18,17 +19,30 @@ from portal.web.context import current_actor
 from portal.web.installation import current_installation
 from portal.web.responses import flash_problem
 from portal.web.submissions.resume import resumes_draft
+from portal.web.unsent_forms import discard_form, load_form, store_form
 
 
 @route(bp, "/letters/new", Permission.campaign_create, methods=("GET", "POST"))
 @resumes_draft
 def new() -> ResponseReturnValue:
-    """Start a letter and its campaign."""
-    act, form = current_actor(), LetterForm()
+    """Start a letter and its campaign. A POST with ``keep`` only keeps the entries for a reload.
+
+    They belong to the form ID in the URL, so that another New letter starts empty.
+    """
+    act, form, key = current_actor(), LetterForm(), digest_of([request.path, g.get("form_id")])
+    if form.is_submitted():
+        if "form_id" in g and not form.was_reviewed:
+            store_form(key, omit="file")
+        if "keep" in request.args:
+            return "", 204
+    elif entries := load_form(key):
+        form = LetterForm(formdata=entries)
+        form.from_editor.data = "1" if entries.get("text_document") else form.from_editor.data
     form.offer_copies(act)
     if form.is_submitted():
         with form.catch_errors(ValidationError, inline=False):
             if url := _start_letter(act, form):
+                discard_form(key)
                 return redirect(url, 303)
     page = render_template(
         "sending/parts.html" if form.pending else "sending/letter.html", form=form, problems=form.problems

@@ -38,6 +38,7 @@ from portal.sending.terms import (
     circulate_on_terms,
     find_case_terms,
     find_last_rule,
+    find_last_visibility,
     find_terms,
     send_on_terms,
 )
@@ -157,13 +158,15 @@ def _build_form(
         original = db.read(signoffs.get_round, act, round_id=supplemented.round_id)
         form.visibility.data, form.officers_needed.data = original.visibility.value, original.officers_needed
     elif submitted is None:  # A client that omits the field keeps the form's default.
-        form.visibility.data = signoffs.Visibility.counts.value
+        # Without invited companies the choice is hidden, so the last letter's must not apply unseen.
+        visibility = db.read(find_last_visibility, act) if letter_review.lines else signoffs.Visibility.counts
+        form.visibility.data = visibility.value
         if letter_review.letter.number > 1 and (
             terms := db.read(find_case_terms, act, campaign_id=letter_review.letter.campaign_id)
         ):
             form.carry_terms(terms, act.at)
         elif letter_review.lines and (rule := db.read(find_last_rule, act)):
-            vote = signoffs.RoundTerms(act.at, signoffs.Visibility.counts)
+            vote = signoffs.RoundTerms(act.at, visibility)
             form.carry_terms(Terms(rule, vote, "", is_for_signing=False), act.at)
     campaign = db.read(campaigns.get_campaign, act, letter_review.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
@@ -378,43 +381,61 @@ def _render_review(
         editor=editor,
         problems=problems,
         checks=checks,
-        annex_gaps=db.fetch(list_annex_gaps, letter_review),
         numbered_requests=_read_requests(act, form, letter_review),
-        edit=db.read(find_edit, act, letter_id=letter_review.letter.id) if letter_review.open_round else None,
         sentence=rule_text,
-        needs_note=letter_review.is_changed and db.fetch(needs_note, letter_review.letter.id),
-        address=list_address_lines({"address": letter_review.frame["addressee"].get("address")}),
-        signatory_style=SIGNATORY_STYLE_LABELS[
-            letter_review.frame.get("presentation", {}).get("signatories", "names")
-        ],
-        signatory_order=_describe_order(letter_review),
-        notices=list_import_notices(letter_review.letter),
-        doubts=list_remaining_doubts(
-            letter_review.letter, letter_review.document, letter_review.frame["addressee"]
-        ),
         is_custom=form.threshold.data == CUSTOM_THRESHOLD,
         opens_advanced=form.threshold.data == CUSTOM_THRESHOLD
         or form.strict.data
         or form.has_advanced_terms
         or form.officers_needed.errors
         or form.has_letter_options,
-        offers_language=letter_review.frame["addressee"].get("names")
-        and len(letter_review.document.languages) > 1,
-        renamed=[match for match in letter_review.matches if match.is_renamed and not match.signer.member_id],
-        uncertain=[match for match in letter_review.matches if match.similar],
         is_strict=db.fetch(requests.needs_step_up, campaign_id),
         needs_step_up=_needs_step_up(act, form, letter_review),
-        newcomers=db.read(service.list_newcomers, act, review=letter_review),
-        typed_signers=db.fetch(list_typed_exceptions, letter_review),
-        colleagues=db.fetch(list_copied_names, letter_review),
-        kept_copied=db.fetch(list_kept_names, letter_review),
         categories=categories,
         kinds=CONDITION_KIND_LABELS,
         hidden_kinds=list_hidden_rule_kinds(categories, letter_review.frame),
-        codes=drafting.order_languages(letter_review.document.languages, current_language()),
+        **_describe_letter(act, letter_review),
+        **_describe_signers(act, letter_review),
     )
     failed = problems or editor.wrong or form.errors
     return page, Conflict.status if stale else editor.status if failed else 200
+
+
+def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any]:
+    """Return the template's values for the letter's text, recipients and layout."""
+    return {
+        "annex_gaps": db.fetch(list_annex_gaps, letter_review),
+        "edit": db.read(find_edit, act, letter_id=letter_review.letter.id)
+        if letter_review.open_round
+        else None,
+        "needs_note": letter_review.is_changed and db.fetch(needs_note, letter_review.letter.id),
+        "address": list_address_lines({"address": letter_review.frame["addressee"].get("address")}),
+        "signatory_style": SIGNATORY_STYLE_LABELS[
+            letter_review.frame.get("presentation", {}).get("signatories", "names")
+        ],
+        "signatory_order": _describe_order(letter_review),
+        "notices": list_import_notices(letter_review.letter),
+        "doubts": list_remaining_doubts(
+            letter_review.letter, letter_review.document, letter_review.frame["addressee"]
+        ),
+        "offers_language": letter_review.frame["addressee"].get("names")
+        and len(letter_review.document.languages) > 1,
+        "codes": drafting.order_languages(letter_review.document.languages, current_language()),
+    }
+
+
+def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, Any]:
+    """Return the template's values for the people who will be asked or copied."""
+    return {
+        "renamed": [
+            match for match in letter_review.matches if match.is_renamed and not match.signer.member_id
+        ],
+        "uncertain": [match for match in letter_review.matches if match.similar],
+        "newcomers": db.read(service.list_newcomers, act, review=letter_review),
+        "typed_signers": db.fetch(list_typed_exceptions, letter_review),
+        "colleagues": db.fetch(list_copied_names, letter_review),
+        "kept_copied": db.fetch(list_kept_names, letter_review),
+    }
 
 
 def _describe_order(letter_review: service.Review) -> str:
