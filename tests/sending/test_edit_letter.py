@@ -196,8 +196,12 @@ def test_edit_of_approved_letter_is_saved_and_leads_to_reopening(site):  # noqa:
     counsel = vote.add_user(None, Role.counsel)
     assert "Ask a letter manager to reopen signing" in vote.edit("feees", "fees", counsel).text
     assert "To apply the changes, reopen signing." in vote.get()
-    request = vote.edit("fees", "fees").request
-    assert (request.path, request.args["next"]) == (f"{vote.path}/deadline", f"{vote.draft}/edited")
+    page = vote.edit("fees", "fees")
+    (form,) = lxml.html.fromstring(page.text).xpath("//form[.//*[@name='deadline']]")
+    back = site.client(vote.staff).post(
+        page.request.full_path, data=dict(form.form_values()), follow_redirects=True
+    )
+    assert "Propose correction" in back.text
 
 
 def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):

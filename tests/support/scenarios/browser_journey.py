@@ -66,9 +66,9 @@ class Journey:
         enrol_authenticator(secretary)
         return secretary
 
-    def start_letter(self, secretary, *, works=False):
+    def start_letter(self, secretary, *, works=False, text=ENGLISH):
         letter = self.folder / "letter.md"
-        letter.write_text(UNDATED_JAPANESE if self.language == "ja" else ENGLISH, "utf-8")
+        letter.write_text(UNDATED_JAPANESE if self.language == "ja" else text, "utf-8")
         secretary.press("New letter")
         secretary.fill("Recipient", "Harbour Commission")
         if self.plain:
@@ -80,8 +80,8 @@ class Journey:
             secretary.tick("Collect works lists")
         secretary.press("Continue")
 
-    def send_letter(self, secretary, signers, *, works=False, are_members=False, style=None):
-        self.start_letter(secretary, works=works)
+    def send_letter(self, secretary, signers, *, works=False, are_members=False, style=None, text=ENGLISH):
+        self.start_letter(secretary, works=works, text=text)
         secretary.fill("Signers, one per line", "\n".join(f"{SIGNERS[email]}, {email}" for email in signers))
         secretary.press("Continue")
         if not are_members:
