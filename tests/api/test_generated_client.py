@@ -105,7 +105,11 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
         "letters.publish_revision", draft.id, body={"versions": copy.versions.to_dict(), "note": "First."}
     )
     assert "Yet, in" in str(revision.document.to_dict())
-    vote = call("rounds.open_round", revision.id, body={"rule": "2/3", "deadline": in_days(3)})
+    vote = call(
+        "rounds.open_round",
+        revision.id,
+        body={"rule": "2/3", "pause_at_deadline": True, "deadline": in_days(3)},
+    )
     extended = call(
         "rounds.extend_round",
         vote.id,
@@ -123,6 +127,8 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
         None,
     ]
     assert call("rounds.remind_round", vote.id).sent == 1
+    assert call("rounds.close_round", vote.id).can_reopen
+    assert call("rounds.reopen_round", vote.id, body={"deadline": in_days(5)}).state == "open"
     assert call("rounds.close_round", vote.id).state == "carried"
     officer = demo_after_issue._staff(Role.officer)
     frame = db.read(signoffs.get_round, officer, round_id=vote.id).frame_digest

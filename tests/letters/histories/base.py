@@ -22,6 +22,7 @@ from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
 from portal.signoffs import service as signoffs
+from portal.signoffs.schedule.entries import list_entries
 from tests.letters.histories import oracle
 from tests.letters.histories.world import COMPANIES, JOINED, World
 from tests.lib.pdf.poppler import extract_pdf_text
@@ -131,13 +132,24 @@ class CheckedCampaign(History):
             return "open"
         return "countersigned" if view.countersigning.state == "complete" else "carried"
 
-    def get_countersign_arguments(self) -> dict[str, str]:
+    def countersign(self, run: Callable[..., Any]) -> Any:
+        """Countersign what the officer is shown. Like the sealed letter, it must match the oracle."""
         view = self.get_round()
-        return {
-            "round_id": view.id,
-            "revision_digest": view.revision_digest,
-            "frame_digest": view.frame_digest,
-        }
+        entries = db.fetch(list_entries, view, self.now)
+        shown = {entry.line.member_id: (entry.signoff.consents.naming, entry.works) for entry in entries}
+        assert shown.keys() == {self.signatories[who].member_id for who in self.vote.approvals}
+        for who, approval in self.vote.approvals.items():
+            is_listed = approval.naming != "unnamed" and approval.listing != "withheld"
+            expected = approval.naming, len(approval.titles) * is_listed
+            assert shown[self.signatories[who].member_id] == expected, f"not shown: {approval}"
+        return run(
+            signoffs.countersign_letter,
+            self.world.officer,
+            round_id=view.id,
+            revision_digest=view.revision_digest,
+            frame_digest=view.frame_digest,
+            entries=" ".join(entry.token for entry in entries),
+        )
 
     # --- Properties ---
 
@@ -176,9 +188,7 @@ class CheckedCampaign(History):
                 self.counts["blocked by preflight"] += 1
                 return
             if stage == "carried":
-                self.require(
-                    signoffs.countersign_letter, self.world.officer, **self.get_countersign_arguments()
-                )
+                self.countersign(self.require)
             self.require(
                 issuance.reserve_issue, self.staff, letter_id=self.letter_id, house=self.installation
             )

@@ -34,6 +34,7 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.rounds.reopening import reopen_round
 from portal.signoffs.voiding import service as voiding
 from portal.works import service as works
 from tests.letters import list_checks
@@ -104,12 +105,17 @@ def step(*stages: str, **strategies):
 class LetterMachine(CheckedCampaign):
     """A campaign of up to five companies, from its first draft to its letters and their supplements."""
 
-    @initialize(usual=st.tuples(*[CONSENTS] * len(COMPANIES)), wanted=st.integers(2, 3), cites=st.booleans())
-    def start(self, usual, wanted, cites) -> None:
+    @initialize(
+        usual=st.tuples(*[CONSENTS] * len(COMPANIES)),
+        wanted=st.integers(2, 3),
+        cites=st.booleans(),
+        reopenings=st.sampled_from([2, 0, 0]),
+    )
+    def start(self, usual, wanted, cites, reopenings) -> None:
         """Choose each company's usual consents, how many approvals staff wait for, and any list to cite."""
         assume(len(set(usual)) > 1)  # Skip the simplest example, with which every seed would start.
         self.counts["histories"] += 1
-        self.usual, self.wanted = usual, wanted
+        self.usual, self.wanted, self.planned_reopenings = usual, wanted, reopenings
         self.text = ""
         self.exhibit_ids: list[str] = []
         self.merged: dict[int, int] = {}
@@ -134,7 +140,7 @@ class LetterMachine(CheckedCampaign):
             super().teardown()
 
     def finish(self) -> None:
-        for _ in range(20):
+        for _ in range(26):
             if self.sealed:
                 return
             self.advance()
@@ -151,13 +157,16 @@ class LetterMachine(CheckedCampaign):
                 self.open_vote()
             case "draft":
                 self.open_vote() or self.start_over()
+            case "open" if self.get_round().is_paused:
+                self.start_over()
             case "open":
                 self.collect_approvals()
+            case "carried" if self.planned_reopenings and not self.is_supplement:
+                self.planned_reopenings -= 1
+                self.wanted += 1
+                self.reopen_signing()
             case "carried":
-                arguments = self.get_countersign_arguments()
-                self.attempt(
-                    signoffs.countersign_letter, self.world.officer, **arguments
-                ) or self.start_over()
+                self.countersign(self.attempt) or self.start_over()
             case "countersigned":
                 arguments = {"letter_id": self.letter_id, "house": self.installation}
                 self.attempt(issuance.reserve_issue, self.staff, **arguments) or self.start_over()
@@ -184,7 +193,12 @@ class LetterMachine(CheckedCampaign):
     def open_vote(self) -> bool:
         deadline = self.now + timedelta(days=14)
         round_ = self.attempt(
-            signoffs.open_round, self.staff, letter_id=self.letter_id, rule=RULE, deadline=deadline
+            signoffs.open_round,
+            self.staff,
+            letter_id=self.letter_id,
+            rule=RULE,
+            deadline=deadline,
+            pause_at_deadline=True,
         )
         if round_:
             ids = db.read(
@@ -521,6 +535,19 @@ class LetterMachine(CheckedCampaign):
     def pass_deadline(self) -> None:
         self.now = self.get_round().deadline
         signoffs.close_due_rounds(system_actor(self.now))
+
+    @precondition(lambda self: not self.is_supplement)
+    @step("carried", who=WHO, consents=CONSENTS, kept=st.sets(st.integers(0, 2), min_size=1))
+    def reopen(self, who: int, consents, kept: set[int]) -> None:
+        """Reopen signing, so that a company can sign with another list."""
+        self.reopen_signing()
+        self.replace_list(self.get_active(who), kept, None, accept=True)
+        self.answer(self.get_active(who), "approve", consents)
+
+    def reopen_signing(self) -> None:
+        deadline = self.now + timedelta(days=14)
+        view = self.require(reopen_round, self.staff, round_id=self.vote.id, deadline=deadline)
+        self.counts["reopened again"] += view.reopenings > 1
 
     @step("carried")
     def send_back(self) -> None:

@@ -5,6 +5,7 @@ from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
+import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
@@ -19,6 +20,7 @@ from portal.members import service as members
 from portal.notifications.outbox import ATTACHMENTS_KEY
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.models import SignatureRequest
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.scenario import BOTH_LEVELS, STRICT
@@ -105,14 +107,15 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(
         for _, context in mail
         if ATTACHMENTS_KEY in context
     }
-    assert OUTSIDER in dict(mail)
+    assert OUTSIDER not in dict(mail)
     assert received["Officer 0"] == "addressee"
     assert received["Signatory 0"] == ("addressee" if shares_addressee_edition else "public")
     assert received.keys().isdisjoint({"Signatory 2", "Outside Counsel"})
     db.run(letters.publish_issue, scenario.staff, issue_id=mail[0][1]["issue_id"], confirmed=True)
 
-    assert [recipient for recipient, context in mail if context["signature_request_id"]] == [OUTSIDER]
-    token = build_download_context(installation, dict(mail)[OUTSIDER])["download_path"].rpartition("/")[2]
+    query = sa.select(SignatureRequest.id).filter_by(email=OUTSIDER)
+    context = {"issue_id": issue.id, "signature_request_id": db.fetch(lambda session: session.scalar(query))}
+    token = build_download_context(installation, context)["download_path"].rpartition("/")[2]
     _, digest = db.read(resolve_download, scenario.staff, token=token, house=installation)
     assert by_digest[digest] == "public"
     for forged in (token[:-4], "é", ""):

@@ -3,6 +3,7 @@
 from contextlib import suppress
 
 import pytest
+import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import NotFound
@@ -13,9 +14,9 @@ from portal.drafting.service import load_revision
 from portal.letters import service as letters
 from portal.letters.bundles.tasks import collect_bundle_files, enqueue_bundle
 from portal.letters.issuance.download_links import build_download_context, resolve_download
-from portal.notifications.content.rendering import render_email
-from portal.notifications.mailer import PermanentMailError, get_mailer
+from portal.notifications.mailer import PermanentMailError
 from portal.notifications.outbox import ATTACHMENTS_KEY
+from portal.signoffs.requests.models import SignatureRequest
 from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_letter
 from tests.signoffs.requests.helpers import EMAIL
@@ -35,7 +36,9 @@ def list_routes(issued, member, address):
     """Return the functions through which a company can get the letter."""
     act = issued.scenario.signatories[issued.scenario.member_ids[member]]
     house, issue = issued.app.extensions["rensho-house"], {"issue_id": issued.issue.id}
-    request_id = dict(list_mail("letters/issued"))[address]["signature_request_id"]
+    request_id = db.fetch(
+        lambda session: session.scalar(sa.select(SignatureRequest.id).filter_by(email=address))
+    )
     path = build_download_context(house, issue | {"signature_request_id": request_id})["download_path"]
     routes = []
     for function, arguments in {
@@ -54,8 +57,7 @@ def list_routes(issued, member, address):
 def test_company_that_did_not_sign_waits_for_delivery_or_publication(issued):
     emails, staff = dict(list_mail("letters/issued")), issued.scenario.staff
     assert ATTACHMENTS_KEY in emails[EMAIL]
-    assert ATTACHMENTS_KEY not in emails[SILENT]
-    assert NOTICE in render_email("letters/issued", "en", emails[SILENT], get_mailer())[1]
+    assert SILENT not in emails
     assert list_routes(issued, 2, SILENT) == []
     sent = correspondence.ManualDelivery(next(iter(correspondence.DeliveryChannel)), "Legal", staff.at)
     delivery = issued.run(correspondence.record_delivery, sent=sent)

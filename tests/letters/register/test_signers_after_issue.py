@@ -202,7 +202,8 @@ def test_signer_with_emailed_code_can_use_every_link_on_an_issued_letter(issued)
 
 def test_issued_email_thanks_only_companies_that_signed(issued):
     mail = dict(list_mail("letters/issued"))
-    assert (mail[EMAIL]["has_signed"], mail[SILENT]["has_signed"]) == (True, False)
+    assert mail[EMAIL]["has_signed"]
+    assert not any(context["has_signed"] for context in mail.values() if not context["member"])
 
 
 @pytest.mark.integration
@@ -226,8 +227,8 @@ def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
     issued.run(letters.withdraw_issue, reason=REASON)
     with pytest.raises(Conflict):
         issued.run(letters.withdraw_issue, reason=REASON)
-    recipients = list_recipients("letters/issued")
-    assert list_recipients("letters/published") == list_recipients("letters/withdrawn") == recipients
+    recipients = list_recipients("letters/published")
+    assert list_recipients("letters/withdrawn") == recipients
     assert {EMAIL, SILENT} < set(recipients)
     context = dict(list_mail("letters/withdrawn"))[EMAIL]
     subject, body = render_email("letters/withdrawn", "en", context, get_mailer())

@@ -278,7 +278,21 @@ class CampaignModel:
         """Return the round's state with the deadline applied, even if the worker has not run yet."""
         if vote.state != "open" or self.now < vote.deadline:
             return vote.state
-        return "cancelled" if self.is_superseded(vote) else "carried" if vote.reached(self.now) else "lapsed"
+        if self.is_superseded(vote):
+            return "cancelled"
+        if vote.reached(self.now) and not vote.is_paused:
+            return "carried"
+        return "open" if vote.can_pause and self.now < vote.deadline + timedelta(days=14) else "lapsed"
+
+    def can_reopen(self, vote: RoundModel) -> bool:
+        is_untouched = not vote.signatures and vote.countersigning != "refused"
+        is_carried = self.state_after_deadline(vote) == "carried" and not self.is_superseded(vote)
+        return vote.can_pause and is_carried and is_untouched
+
+    def reopen(self, vote: RoundModel, deadline: datetime) -> None:
+        vote.state, vote.ended, vote.countersigning, vote.deadline = "open", None, None, deadline
+        vote.rows = {who: self.companies[who].rows for who in vote.roll}
+        vote.reopenings += 1
 
     def close_if_overdue(self, vote: RoundModel) -> None:
         """Close an overdue round, so that a later action cannot change its result."""
@@ -292,10 +306,13 @@ class CampaignModel:
         if self.is_superseded(vote):
             self.end(vote, "cancelled")
         elif self.now >= vote.deadline:
-            self.end(vote, "carried" if vote.reached(self.now) else "lapsed")
+            state = self.state_after_deadline(vote)
+            vote.is_paused = state == "open"
+            if not vote.is_paused:
+                self.end(vote, state)
 
     def end(self, vote: RoundModel, state: str) -> None:
-        vote.state, vote.ended = state, self.now
+        vote.state, vote.ended, vote.is_paused = state, self.now, False
         vote.countersigning = "open" if state == "carried" else None
 
     def errors_for_closing(self, vote: RoundModel) -> set[str]:
@@ -306,7 +323,7 @@ class CampaignModel:
     def close(self, vote: RoundModel) -> None:
         """Close the round early, or as the deadline would have."""
         self.close_if_due(vote)
-        if vote.state == "open":
+        if vote.state == "open" and not vote.is_paused:
             self.end(vote, "carried")
 
     def errors_for_countersigning(self, vote: RoundModel, officer: int) -> set[str]:

@@ -76,9 +76,11 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
             deadline=deadline,
             officers_needed=officers,
             visibility=signoffs.Visibility(shows),
+            pause_at_deadline=self.has_link,
         )
         if result:
             self.model.open(quorum, deadline, officers, shows)
+            self.model.vote.can_pause = self.has_link
             self.round_ids.append(result.id)
             self.carry_over_applicants()
 
@@ -296,6 +298,14 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         ):
             letter.issue = step
 
+    def reopen_or_countersign(self) -> None:
+        """Often reopen first, because few histories would do so twice by chance."""
+        vote = self.model.vote
+        if self.model.can_reopen(vote) and vote.reopenings < self.steps % 3:
+            self.reopen(72)
+        else:
+            self.countersign(min({0, 1, 2} - vote.signatures), refuse=False)
+
     @rule()
     def advance(self) -> None:
         """Take the next step on the happy path, so that many histories reach an end."""
@@ -312,10 +322,12 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
             self.open(SIMPLE, 24 * 7, 1, "counts")
         elif self.model.is_superseded(vote):
             self.wait(1, worker=True)
+        elif vote.is_paused:
+            self.close(cancel=True)
         elif vote.countersigning == "complete":
             self.issue()
         elif vote.countersigning == "open":
-            self.countersign(min({0, 1, 2} - vote.signatures), refuse=False)
+            self.reopen_or_countersign()
         elif vote.is_certain(self.model.now) or self.model.now >= vote.deadline:
             self.close(cancel=False)
         else:

@@ -84,6 +84,9 @@ class RoundModel:
     officers: int
     shows: str
     state: str = "open"
+    can_pause: bool = False
+    is_paused: bool = False
+    reopenings: int = 0
     ended: datetime | None = None
     acts: dict[int, list[ExpectedSignoff]] = field(default_factory=dict)
     prepared: dict[int, tuple[int, AnswerContent, DisplayedState]] = field(default_factory=dict)

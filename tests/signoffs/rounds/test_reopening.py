@@ -13,6 +13,8 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, ValidationError
 from portal.letters.timeline import list_campaign_events
+from portal.members.company_emails import CompanyEmail, email_company
+from portal.members.dto import Recipient
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.rules import parse_rule
 from portal.signoffs.rounds import closing, progress, reminders, reopening
@@ -20,6 +22,9 @@ from portal.signoffs.schedule.snapshots import list_snapshots
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT, DEADLINE
 from tests.support.queued_mail import list_mail
+from tests.support.scenarios import voting_site
+
+site = voting_site.site  # the fixture
 
 DAY = timedelta(days=1)
 
@@ -148,3 +153,29 @@ def test_exactly_one_of_reopening_and_countersigning_wins(scenario):
         scenario.countersign()
     with pytest.raises(Conflict, match="has countersigned"):
         reopen(scenario)
+
+
+def test_officer_who_also_signs_for_a_company_is_emailed_once(database):
+    readers = [
+        Recipient("officer", "Chair@press.example", "en", "Chair", {}),
+        Recipient("signer", "chair@press.example", "en", "Chair", {"en": "Press"}),
+        Recipient("staff", "office@fca.example", "en", "Secretary", {}),
+    ]
+    db.run(
+        email_company, system_actor(AT), "letters/issued", [CompanyEmail(one.id, one, {}) for one in readers]
+    )
+    assert set(dict(list_mail("letters/issued"))) == {"chair@press.example", "office@fca.example"}
+
+
+@pytest.mark.integration
+def test_pages_point_to_reopening_and_never_reopen_by_accident(site):
+    scenario, status = site.scenario, f"/rounds/{voting_site.open_vote(site, pause_at_deadline=True)}"
+    deadline, path = f"{scenario.carry(0, 1).deadline + DAY:%Y-%m-%dT%H:%M}", f"{status}/deadline"
+    assert "(office@fca.example) to reopen" in site.get(site.member(2), f"{status}/sign")
+    assert "ask a letter manager to reopen" in site.get(scenario.officers[0], status)
+    site.post(scenario.staff, path, 422, page=status, deadline=deadline, reason="An extension, posted late.")
+    assert site.post(scenario.staff, f"{path}?next=//other.example", deadline=deadline).location == status
+    site.get(scenario.staff, f"{path}?next={status}", 303)
+    scenario.carry(2)
+    scenario.countersign()
+    assert "An officer has countersigned" in site.get(scenario.staff, path)
