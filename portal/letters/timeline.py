@@ -80,7 +80,8 @@ def _iter_round_events(
 ) -> Iterator[CampaignEvent]:
     yield CampaignEvent(round_.opened_at, msg(labels["open"].msgid, n=round_.number))
     for reopening in list_reopenings(session, round_):
-        yield CampaignEvent(reopening.closed_at, msg(labels["carried"].msgid, n=round_.number))
+        label = labels["carried"]
+        yield CampaignEvent(reopening.closed_at, msg(label.msgid, n=round_.number))
         yield CampaignEvent(reopening.at, msg("Signing reopened"))
     if round_.closed_at:
         label = labels[round_.state.value]

@@ -209,3 +209,11 @@ def test_approved_letter_leads_to_reopening_and_keeps_a_typed_form(app, site, of
     assert reopening.press("Reopen signing").path == form.path
     late.press(APPROVE)
     assert get_answer(office, view).approves
+
+
+def test_job_title_is_optional_and_corrections_are_asked_in_plain_view(office, staff):
+    view = office.send()
+    form = open_form(staff, view)
+    assert form.html.xpath("//input[@name='corrections'][not(ancestor::details)][not(@checked)]")
+    assert "Jane Smith answered by email" in form.press(APPROVE, pasted=EMAIL, naming="public").text
+    assert "Company representative: Jane Smith\n" in read_mail(JANE)[-1]

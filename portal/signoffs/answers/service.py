@@ -326,7 +326,7 @@ def _insert_withdrawal(
     reason: str,
     authority: Mapping[str, Any] | None,
 ) -> ReceiptView:
-    """Withdraw one entry's *current* answer, and notify staff if the letter has its number."""
+    """Withdraw one entry's *current* answer, and notify staff during signing or after numbering."""
     is_numbered = view.frozen_at is not None
     withdrawal = NewSignoff(
         round=view,
@@ -339,11 +339,11 @@ def _insert_withdrawal(
         evidence={"after_number": is_numbered},
     )
     receipt = record_signoff(session, act, withdrawal)
-    if is_numbered:
+    if is_numbered or (view.state is RoundState.open and current.approves):
         emails.notify_staff(
             session,
             act,
-            template="signoffs/withdrawn",
+            template="signoffs/withdrawn" if is_numbered else "signoffs/withdrawn_early",
             round_=view,
             roles=(Role.case_manager,),
             about=receipt.signoff.id,

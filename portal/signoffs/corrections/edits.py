@@ -21,7 +21,6 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
-from portal.signoffs.rounds.extension import can_reopen
 from portal.signoffs.rounds.frame import has_changed_addressee
 from portal.signoffs.rounds.queries import list_letter_rounds
 
@@ -83,7 +82,7 @@ def find_open_round(session: Session, act: Actor, *, letter_id: str) -> RoundVie
 def find_editable_round(session: Session, act: Actor, *, letter_id: str) -> RoundView | None:
     """Return the letter's round that accepts answers or can be reopened, if any. Raises `NotFound`."""
     return find_open_round(session, act, letter_id=letter_id) or next(
-        (view for view in list_letter_rounds(session, letter_id) if can_reopen(session, view)), None
+        (view for view in list_letter_rounds(session, letter_id) if view.can_reopen), None
     )
 
 
@@ -110,7 +109,7 @@ def get_unapplied_changes(session: Session, act: Actor, *, view: RoundView) -> U
     return replace(
         _get_text_changes(session, act, view),
         has_new_recipients=is_readdressed,
-        can_reopen=can_reopen(session, view),
+        can_reopen=view.can_reopen,
     )
 
 

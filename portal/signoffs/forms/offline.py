@@ -45,7 +45,7 @@ class OfflineSourceForm(StepUpForm):
     """Set by the button that also confirms the answer. Only that needs step-up authentication."""
     key = HiddenField()
     name = StringField(_l("Company representative"), [InputRequired(), Length(max=MAX_NAME)])
-    office = StringField(_l("Representative’s job title"), [InputRequired(), Length(max=MAX_NAME)])
+    office = StringField(_l("Representative’s job title (optional)"), [Length(max=MAX_NAME)])
     channel = RadioField(
         _l("How the answer was given"),
         choices=[

@@ -26,7 +26,7 @@ _T = TypeVar("_T")
 
 
 def record_with_works(
-    session: Session, act: Actor, record: Callable[..., _T], rows: Sequence[works.WorkRow], **answer: Any
+    session: Session, act: Actor, record: Callable[..., _T], rows: Sequence[works.WorkRow], /, **answer: Any
 ) -> _T:
     """Add *rows* to the list that was shown, and call *record* with an *answer* that covers the new list.
 

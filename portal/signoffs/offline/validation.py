@@ -61,13 +61,10 @@ def validate_answer_source(
     heard: OfflineAnswerSource, *, opened_at: datetime, now: datetime
 ) -> Iterator[FieldError]:
     """Yield errors for missing details and for a time before the round opened or in the future."""
-    for field, text, message in (
-        ("name", heard.name, msg("Enter the representative’s name.")),
-        ("office", heard.office, msg("Enter the representative’s job title.")),
-    ):
-        if not text.strip():
-            yield FieldError(field, message)
-        elif len(text) > MAX_NAME:
+    if not heard.name.strip():
+        yield FieldError("name", msg("Enter the representative’s name."))
+    for field, text in (("name", heard.name), ("office", heard.office)):
+        if len(text) > MAX_NAME:
             yield FieldError(field, msg("Enter no more than %(n)s characters.", n=MAX_NAME))
     if heard.channel not in set(Channel):
         yield FieldError("channel", msg("Select how the company answered."))

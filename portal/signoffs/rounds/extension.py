@@ -32,11 +32,6 @@ VISIBILITY_ORDER: Final = (Visibility.names, Visibility.counts, Visibility.nothi
 """Visibility levels, from least to most restrictive."""
 
 
-def can_reopen(_session: Session, view: RoundView) -> bool:
-    """Return `RoundView.can_reopen`."""
-    return view.can_reopen
-
-
 def extend_round(
     session: Session, act: Actor, *, round_id: str, deadline: datetime, reason: str, shown: datetime
 ) -> RoundView:

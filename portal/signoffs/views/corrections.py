@@ -31,7 +31,7 @@ from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.forms.answers import DisplayBoundForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
-from portal.signoffs.rounds import case_queries, extension, frame
+from portal.signoffs.rounds import case_queries, frame
 from portal.signoffs.seat_check import is_same_person
 from portal.signoffs.views.base import (
     bp,
@@ -359,7 +359,6 @@ def _render_pending_correction(round_id: str, form: ConfirmCorrectionForm) -> Re
     page = render_template(
         "signoffs/correction.html",
         correction=pending,
-        can_reopen=db.fetch(extension.can_reopen, view),
         form=form,
         problems=form.problems,
         mine=pending is not None and is_same_person(act, pending.proposed_by, pending.proposed_by_name),

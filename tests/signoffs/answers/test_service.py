@@ -11,6 +11,7 @@ from portal.core.ids import new_id
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.signoffs.scenario import DEADLINE
+from tests.support.queued_mail import list_mail
 
 pytestmark = pytest.mark.both_databases
 
@@ -78,6 +79,14 @@ def test_approval_receipt_omits_decline_reason(scenario):
     scenario.open()
     receipt = scenario.sign(0, "approve", reason="Our chairman hates it.")
     assert "chairman" not in str(receipt.document)
+
+
+@pytest.mark.parametrize("decision", ["approve", "abstain"])
+def test_staff_are_emailed_if_a_signature_is_withdrawn_during_signing(scenario, decision):
+    scenario.open()
+    scenario.sign(0, decision)
+    scenario.withdraw(0)
+    assert bool(list_mail("signoffs/withdrawn_early")) is (decision == "approve")
 
 
 def test_withdrawal_reason_with_bidi_override_is_rejected(scenario):

@@ -29,7 +29,7 @@ def list_invalid_fields(source):
 
 def test_offline_answer_source_needs_valid_name_office_channel_and_time():
     assert list_invalid_fields(SOURCE) == []
-    assert list_invalid_fields(replace(SOURCE, name=" ", office="", channel="rumour")) == [
+    assert list_invalid_fields(replace(SOURCE, name=" ", office="x" * 201, channel="rumour")) == [
         "name",
         "office",
         "channel",
