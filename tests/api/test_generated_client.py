@@ -19,6 +19,7 @@ from authlib.integrations.requests_client import OAuth2Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.permissions import Role
+from portal.members.service import update_association_settings
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from tests.api import scenario as api_scenario
@@ -105,6 +106,7 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
         "letters.publish_revision", draft.id, body={"versions": copy.versions.to_dict(), "note": "First."}
     )
     assert "Yet, in" in str(revision.document.to_dict())
+    db.run(update_association_settings, api_scenario.now(), choices={"assurance": "standard"}, shown="")
     vote = call(
         "rounds.open_round",
         revision.id,

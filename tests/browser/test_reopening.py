@@ -47,7 +47,7 @@ def test_late_answer_takes_few_steps(page: Page) -> None:
     page.locator("#pasted").fill("Yes, please add us.")
     page.locator("[name=naming][value=public]").check()
     page.locator("button[name=confirm]").click()
-    page.get_by_role("link", name="Status", exact=True).click()
+    page.get_by_role("link", name="View status").click()
     page.get_by_text("Close signing now").first.click()
     page.locator("form[action$='/close'] [type=submit]").first.click()
     expect(page.get_by_text("Waiting for an officer to countersign")).to_be_visible()

@@ -125,7 +125,8 @@ class CampaignModel:
 
     def errors_for_list(self, who: int, step: str) -> set[str]:
         company = self.companies[who]
-        if step in {"fill", "submit"} and company.part != "joined":
+        joins = step == "fill" and company.part == "invited"
+        if step in {"fill", "submit"} and company.part != "joined" and not joins:
             return {NOT_FOUND if company.part == "unasked" else CONFLICT}
         if (company.list == "none" and step == "submit") or (
             not company.submitted and step in {"accept", "return"}
@@ -142,7 +143,7 @@ class CampaignModel:
     def list_step(self, who: int, step: str, rows: int = 0) -> None:
         company = self.companies[who]
         if step == "fill":
-            company.list, company.rows = "draft", rows
+            company.list, company.rows, company.part = "draft", rows, "joined"
             for vote in self.votes:
                 if vote.state == "open":
                     vote.rows[who] = rows

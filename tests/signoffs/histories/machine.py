@@ -301,7 +301,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
     def reopen_or_countersign(self) -> None:
         """Often reopen first, because few histories would do so twice by chance."""
         vote = self.model.vote
-        if self.model.can_reopen(vote) and vote.reopenings < self.steps % 3:
+        if self.model.can_reopen(vote) and (vote.reopenings == 1 or self.steps % 3 == 0):
             self.reopen(72)
         else:
             self.countersign(min({0, 1, 2} - vote.signatures), refuse=False)
