@@ -19,6 +19,7 @@ from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.signoffs.histories.base import OFFICERS
 from tests.signoffs.histories.correction_steps import CorrectionRules
+from tests.signoffs.histories.expected import CONFLICT
 from tests.signoffs.histories.offline_steps import OfflineAnswerRules
 from tests.signoffs.histories.runner import RoundChangeRules
 from tests.signoffs.histories.strategies import (
@@ -270,6 +271,8 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
     def issue(self) -> None:
         """Reserve the letter's number. Repeating this must return the same letter."""
         expected_errors, letter_id = self.model.errors_for_issuing(), self.letter_ids[-1]
+        if self.list_counted(len(self.round_ids) - 1, "waits"):
+            expected_errors.add(CONFLICT)
         result = self.attempt(
             expected_errors, issuance.reserve_issue, self.staff, letter_id=letter_id, house=self.installation
         )

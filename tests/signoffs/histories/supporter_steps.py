@@ -287,14 +287,14 @@ class SupporterRules(BaseCampaignMachine):
             lambda session, _: session.scalars(sa.select(column).filter_by(**values)).one(), self.staff
         )
 
-    def list_counted(self, number: int) -> list[Applicant]:
-        """Return the supporters whose signature is valid for a round's text."""
-        vote = self.model.votes[number]
+    def list_counted(self, number: int, validity: str = "counts") -> list[Applicant]:
+        """Return the supporters whose signature has this *validity*. Closing does not end their waiting."""
+        vote = replace(self.model.votes[number], ended=None)
         return [
             applicant
             for applicant in self.applicants
             if (applicant.state, applicant.vote) == ("accepted", number)
-            and vote.validity(-1, applicant.signoff, self.model.now) == "counts"
+            and vote.validity(-1, applicant.signoff, self.model.now) == validity
         ]
 
     def compare(self, session: Session, act: Actor) -> None:
