@@ -47,11 +47,16 @@ class LetterEdit:
     def looks_like_typo(self) -> bool:
         """Whether to offer a correction first. Staff must still confirm each of the findings."""
         return not self.is_material and all(
-            finding.carries is ChangeCategory.marks
-            or SequenceMatcher(None, finding.before.lower(), finding.after.lower()).ratio()
-            >= _MIN_TYPO_SIMILARITY
+            finding.carries is ChangeCategory.marks or _is_misspelling(finding.before, finding.after)
             for finding in self.findings
         )
+
+
+def _is_misspelling(before: str, after: str) -> bool:
+    """Return True for similar words. One wrong character counts too, though it may be half a Japanese word."""
+    if len(before) == len(after) > 1 and sum(map(str.__ne__, before, after)) == 1:
+        return True
+    return SequenceMatcher(None, before.lower(), after.lower()).ratio() >= _MIN_TYPO_SIMILARITY
 
 
 @dataclass(frozen=True)

@@ -7,6 +7,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
+from portal.signoffs import tally
+from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import APPROVALS, Decision, Round, Signoff
 from portal.signoffs.rounds.signed_names import get_signed_roll
@@ -14,9 +16,13 @@ from portal.signoffs.rounds.signed_names import get_signed_roll
 
 def list_earlier_signers(session: Session, act: Actor, *, view: RoundView) -> list[RollLine]:
     """Return, for staff, the members on the roll whose last answer was to sign an earlier revision."""
-    if not act.is_staff or view.number == 1:
+    if not act.is_staff or view.number == view.revision_number == 1:
         return []
-    is_outdated = find_earlier_signatures(session, view)
+    is_outdated, answers = find_earlier_signatures(session, view), tally.get_latest_answers(session, view.id)
+    for member_id, validity in tally.get_answer_validities(session, view.id, answers, act.at).items():
+        answer = answers[member_id]
+        is_corrected = answer.revision_digest != view.revision_digest
+        is_outdated[member_id] = answer.approves and is_corrected and validity is AnswerValidity.stale
     return [line for line in get_signed_roll(session, view.id) if is_outdated.get(line.member_id)]
 
 

@@ -15,8 +15,11 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.corrections import objections
 from portal.signoffs.corrections import service as corrections
+from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
+from portal.signoffs.corrections.edits import LetterEdit
 from portal.signoffs.corrections.models import Amendment
 from portal.signoffs.rounds import reminders
+from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 from tests.support.locks import record_locks
 from tests.support.scenarios.corrections import (
@@ -107,6 +110,17 @@ def test_objection_is_accepted_only_until_objection_period_ends(corrected):
             submit_objection(corrected, member)
     corrected.sign(0)
     assert count_approvals(corrected, AT) == 1
+
+
+def test_officer_is_told_whose_signature_a_correction_ended(corrected):
+    lines = db.read(list_earlier_signers, corrected.staff, view=corrected.round)
+    assert [line.member_id for line in lines] == [corrected.member_ids[1]]
+
+
+@pytest.mark.parametrize(("before", "expected"), [("解答", True), ("謝罪", False)])
+def test_one_wrong_character_is_offered_as_a_correction(before, expected):
+    finding = FlaggedChange("ja", "body", "first", ChangeCategory.wording, False, before, "回答")
+    assert LetterEdit(None, None, (finding,), 0, {}).looks_like_typo is expected
 
 
 def test_member_in_objection_period_is_not_reminded(corrected):
