@@ -33,7 +33,7 @@ from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
-from portal.web.unsent_forms import load_form, store_form
+from portal.web.unsent_forms import discard_form, load_form, store_form
 
 
 @bp.app_template_global()
@@ -99,6 +99,7 @@ def send(issue_id: str) -> ResponseReturnValue:
             branding=mail.branding(),
         )
         return page, result.status
+    discard_form(key)
     message = (
         msg("The letter is being sent.")
         if draft.has_mail_server

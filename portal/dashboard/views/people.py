@@ -154,7 +154,8 @@ def remove_person(member_id: str) -> ResponseReturnValue:
     if not form.successor.raw_data:
         default = next((other.id for other in people if other.is_signer and other.id in others), _NOBODY)
         form.successor.data = None if entry.is_signer else default
-    if (form.email.data or "").strip():  # As in a hand-over, a typed address outranks the selection.
+    # A typed address outranks a selection that may only be the default. A signer's successor has none.
+    if (form.email.data or "").strip() and not (entry.is_signer and form.successor.raw_data):
         form.successor.data = _TYPED
     form.offer_cases([held.stage for held in entry.cases])
     form.changes_roles |= db.fetch(needs_step_up, member_id, entry.person.email)

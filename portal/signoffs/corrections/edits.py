@@ -53,7 +53,7 @@ class LetterEdit:
 
 
 def _is_misspelling(before: str, after: str) -> bool:
-    """Return True for similar words. One wrong character counts too, though it may be half a Japanese word."""
+    """Return True for similar words. One wrong character counts, though it may be half a Japanese word."""
     if len(before) == len(after) > 1 and sum(map(str.__ne__, before, after)) == 1:
         return True
     return SequenceMatcher(None, before.lower(), after.lower()).ratio() >= _MIN_TYPO_SIMILARITY

@@ -20,9 +20,7 @@ def list_earlier_signers(session: Session, act: Actor, *, view: RoundView) -> li
         return []
     is_outdated, answers = find_earlier_signatures(session, view), tally.get_latest_answers(session, view.id)
     for member_id, validity in tally.get_answer_validities(session, view.id, answers, act.at).items():
-        answer = answers[member_id]
-        is_corrected = answer.revision_digest != view.revision_digest
-        is_outdated[member_id] = answer.approves and is_corrected and validity is AnswerValidity.stale
+        is_outdated[member_id] = answers[member_id].approves and validity is AnswerValidity.stale
     return [line for line in get_signed_roll(session, view.id) if is_outdated.get(line.member_id)]
 
 

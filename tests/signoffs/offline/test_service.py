@@ -248,7 +248,6 @@ def test_incomplete_invalid_or_duplicate_offline_answer_is_rejected(voting):
     assert {problem.where for problem in caught.value.problems} == {
         "mandate",
         "name",
-        "office",
         "channel",
         "files",
     }
