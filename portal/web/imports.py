@@ -154,7 +154,7 @@ def read_import_choices(
         if (answer := form.get(f"answer-{index}")) is not None:
             answers[key] = answer
     answers = {key: answer for key, answer in answers.items() if answer}
-    choices = replace(choices, saved_columns=saved_columns or {}, answers=answers)
+    choices = replace(choices, saved_columns=saved_columns or {}, answers=answers, is_interactive=True)
     if SETTINGS_FIELD in form and UPDATE_FIELD not in form and not _differs(form, previewed):
         return choices  # Untouched controls must not turn detected columns into the user's own choices.
 
@@ -164,7 +164,9 @@ def read_import_choices(
         if name in form and form[name] != getattr(previewed.file, name)
     }
     if changes:  # The rows and columns may be different ones now, so detect them again.
-        return ImportChoices(replace(choices.file, **changes), saved_columns=choices.saved_columns)
+        return replace(
+            choices, file=replace(choices.file, **changes), header_row=None, columns=None, answers={}
+        )
     # A row or column index only means something on the sheet that was shown.
     file = replace(choices.file, sheet=previewed.file.sheet)
     if form.get("head") in _HEADER_ROWS and int(form["head"]) != previewed.header_row:

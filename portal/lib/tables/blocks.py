@@ -11,6 +11,7 @@ from typing import Final
 
 from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.table import Grid, ReadError
+from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.header import count_texts, weigh_row
 from portal.lib.tables.headings import HeadingMatcher, normalize_header
 from portal.lib.tables.mapping import SAMPLE_SIZE, map_columns, sample_values
@@ -29,6 +30,8 @@ class Block:
     header: int
     rows: range
     fields: tuple[str | None, ...]
+    questions: tuple[Question, ...] = ()
+    """Offers of guessed columns that the first header does not have."""
 
 
 def get_row(grid: Grid, index: int) -> tuple[str, ...]:
@@ -80,7 +83,11 @@ def _find_candidates(matcher: HeadingMatcher, grid: Grid, header: int) -> set[in
 
 
 def split_blocks(
-    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], fields: tuple[str | None, ...]
+    matcher: HeadingMatcher,
+    grid: Grid,
+    headers: Sequence[int],
+    fields: tuple[str | None, ...],
+    choices: ImportChoices | None = None,
 ) -> list[Block]:
     """Return a block for each of *headers*. *fields* is the mapping of the first.
 
@@ -95,6 +102,7 @@ def split_blocks(
     blocks = []
     for header, end in zip(headers, [*headers[1:], len(grid.lines)], strict=True):
         headings = get_row(grid, header)
+        questions: tuple[Question, ...] = ()
         if headings not in layouts:
             if len(layouts) >= MAX_LAYOUTS:
                 raise ReadError(
@@ -103,12 +111,17 @@ def split_blocks(
                 )
             stop = min(end, header + SAMPLE_SIZE)
             samples = [sample_values(column[header + 1 : stop]) for column in grid.columns]
-            detected = map_columns(matcher, headings, get_row(grid, -1), samples).fields
+            detected = map_columns(matcher, headings, get_row(grid, -1), samples, choices)
+            questions = tuple(
+                question
+                for position, question in detected.questions
+                if normalize_header(headings[position]) not in inherited
+            )
             layouts[headings] = tuple(
                 inherited.get(normalize_header(text), key)
-                for text, key in zip(headings, detected, strict=True)
+                for text, key in zip(headings, detected.fields, strict=True)
             )
         # The rows above the next sheet's header are its captions.
         last = max((start for start in starts if header < start <= end < len(grid.lines)), default=end)
-        blocks.append(Block(header, range(header + 1, last), layouts[headings]))
+        blocks.append(Block(header, range(header + 1, last), layouts[headings], questions))
     return blocks

@@ -16,6 +16,9 @@ class ImportChoices:
     ``header_row`` is an index among the non-empty rows, or -1 for none. ``columns`` maps positions to field
     keys, and ``saved_columns`` maps normalized headings to the keys chosen for earlier files; None ignores
     the column. ``answers`` maps `Question.key` to the value of the chosen option.
+
+    ``is_interactive`` means that a page will show the questions, so a guess can wait for its answer. It
+    describes the caller rather than a choice, and is neither compared nor serialized.
     """
 
     file: ReadOptions = field(default_factory=ReadOptions)
@@ -23,6 +26,7 @@ class ImportChoices:
     columns: Mapping[int, str | None] | None = None
     saved_columns: Mapping[str, str | None] = field(default_factory=dict)
     answers: Mapping[str, str] = field(default_factory=dict)
+    is_interactive: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True)

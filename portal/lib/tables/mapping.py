@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice
 from typing import Final
 
+from portal.core.digest import digest_of
 from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.notices import Notice
+from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
 from portal.lib.tables.schema import TableField
 
@@ -33,11 +35,12 @@ _KANA: Final = re.compile(r"[ぁ-ヿｦ-ﾟ\s]+")
 
 @dataclass(frozen=True)
 class ColumnMap:
-    """The field key of each column (None if ignored), and the positions that were guessed."""
+    """The field key of each column (None if ignored), the guessed positions, and questions by position."""
 
     fields: tuple[str | None, ...]
     guessed: frozenset[int] = frozenset()
     notices: tuple[Notice, ...] = ()
+    questions: tuple[tuple[int, Question], ...] = ()
 
 
 def sample_values(column: Sequence[str]) -> list[str]:
@@ -50,6 +53,7 @@ def map_columns(
     headings: Sequence[str],
     above: Sequence[str],
     samples: Sequence[Sequence[str]],
+    choices: ImportChoices | None = None,
 ) -> ColumnMap:
     """Map each column by its heading, then by its *samples*. *above* is the row above the headings."""
     mapper = _Mapper(matcher, headings, above, samples)
@@ -57,7 +61,10 @@ def map_columns(
     mapper.map_partial_headings()
     mapper.guess_required_fields()
     mapper.guess_optional_fields()
-    return ColumnMap(tuple(mapper.fields), frozenset(mapper.guessed), tuple(mapper.build_notices()))
+    questions = mapper.offer_guesses(choices.answers) if choices and choices.is_interactive else ()
+    return ColumnMap(
+        tuple(mapper.fields), frozenset(mapper.guessed), tuple(mapper.build_notices()), questions
+    )
 
 
 def map_by_position(order: Sequence[str], samples: Sequence[Sequence[str]], *, offset: bool) -> ColumnMap:
@@ -131,6 +138,24 @@ class _Mapper:
             if len(self.samples[position]) >= 2:
                 for field in self._guessable_fields(position):
                     self._guess(position, field.key)
+
+    def offer_guesses(self, answers: Mapping[str, str]) -> tuple[tuple[int, Question], ...]:
+        """Turn the guesses that need confirmation into questions, and unmap those not yet accepted."""
+        questions = []
+        for position, key in enumerate(self.fields):
+            if key and position in self.guessed and self.matcher.fields[key].confirm_guess:
+                name = f"column-{key}-{digest_of(self._describe(position))[-16:]}"
+                answer = key if answers.get(name) == key else ""
+                prompt = msg(
+                    "Column %(column)s has values such as “%(text)s”. It is left out unless you import it.",
+                    column=self._describe(position),
+                    text=self.samples[position][0][:80],
+                )
+                label = msg("Import as “%(field)s”", field=self.matcher.fields[key].label)
+                questions.append((position, Question(name, prompt, ((key, label),), answer)))
+                self.fields[position] = answer or None
+                self.guessed.remove(position)
+        return tuple(questions)
 
     def build_notices(self) -> list[Notice]:
         notices = []

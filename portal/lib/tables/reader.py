@@ -129,8 +129,8 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     header, header_notices = _resolve_header(matcher, grid, choices.header_row)
     grid, header = _join_split_header(matcher, grid, header, is_chosen=choices.header_row is not None)
     grid, headers = _find_headers(matcher, grid, header)
-    columns = _resolve_columns(matcher, grid, headers, choices.columns)
-    blocks = split_blocks(matcher, grid, headers, columns.fields)
+    columns = _resolve_columns(matcher, grid, headers, choices)
+    blocks = split_blocks(matcher, grid, headers, columns.fields, choices)
     selection = RowSelection(grid, blocks, matcher, choices.answers)
     if choices.header_row is None:
         selection.report_rows_above(header)
@@ -165,7 +165,7 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
             *_report_hidden_columns(grid, header, columns.fields),
             *selection.notices,
         ),
-        questions=tuple(selection.questions),
+        questions=(*selection.questions, *_list_column_questions(columns, blocks)),
     )
     return MappedTable(
         schema,
@@ -244,12 +244,12 @@ def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen_row: int | None)
 
 
 def _resolve_columns(
-    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], chosen_keys: Mapping[int, str | None] | None
+    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], choices: ImportChoices
 ) -> ColumnMap:
-    if chosen_keys is not None:
+    if choices.columns is not None:
         fields: list[str | None] = []
         for position in range(len(grid.columns)):
-            key = chosen_keys.get(position)
+            key = choices.columns.get(position)
             field = matcher.fields.get(key or "")
             fields.append(key if field and (field.repeats or key not in fields) else None)
         return ColumnMap(tuple(fields))
@@ -262,7 +262,14 @@ def _resolve_columns(
     ]
     if header < 0 and matcher.schema.default_order:
         return map_by_position(matcher.schema.default_order, samples, offset=not grid.lengths)
-    return map_columns(matcher, headings, get_row(grid, max(-1, header - 1)), samples)
+    return map_columns(matcher, headings, get_row(grid, max(-1, header - 1)), samples, choices)
+
+
+def _list_column_questions(columns: ColumnMap, blocks: Sequence[Block]) -> Iterable[Question]:
+    """Return the offers of guessed columns, once for a column that several blocks share."""
+    questions = [question for _, question in columns.questions]
+    questions += [question for block in blocks for question in block.questions]
+    return {question.key: question for question in questions}.values()
 
 
 def _report_hidden_columns(grid: Grid, header: int, fields: Sequence[str | None]) -> list[Notice]:

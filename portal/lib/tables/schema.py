@@ -20,7 +20,8 @@ class TableField:
     else ("Name", "Address", "Genre"), so they count only if no better column exists and the values fit.
     ``accepts`` tests whether a non-empty cell looks like a value of the field. With ``guess``, a column
     without a known heading is mapped on its values alone, with a notice. A field that ``repeats`` may have
-    several columns, whose cells are joined as lines.
+    several columns, whose cells are joined as lines. With ``confirm_guess``, an interactive import offers a
+    guessed column in a question, and reads it only if the user accepts.
     """
 
     key: str
@@ -30,6 +31,7 @@ class TableField:
     accepts: Callable[[str], bool] | None = None
     guess: bool = False
     repeats: bool = False
+    confirm_guess: bool = False
 
 
 @dataclass(frozen=True)

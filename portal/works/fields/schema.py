@@ -302,6 +302,7 @@ WORKS_SCHEMA: Final = TableSchema(
             _VALUE_TESTS.get(column),
             guess=column in _GUESSED_FIELDS,
             repeats=column is WorkField.creators or column in IDENTIFIER_FIELDS,
+            confirm_guess=column not in {*TITLE_FIELDS, *_CHECKSUM_FIELDS},
         )
         for column in WorkField
     ),

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.reader import MappedTable
 from portal.lib.tables.report import ImportReport
@@ -26,23 +26,41 @@ _OPTIONS: Final = {kind.value: label for kind, label in KIND_LABELS.items() if k
 def offer_default_kind(
     report: ImportReport, choices: ImportChoices, sample: Iterable[WorkRow]
 ) -> ImportReport:
-    """Add the question to a preview's report. The reader does not ask it, because it is not a doubt."""
+    """Add the question to a preview's report. The reader asks it only if a heading suggests a type."""
     answer = choices.answers.get(_KEY, "")
-    if not answer and all(row.kind is not WorkKind.other for row in sample):
+    is_asked = any(question.key == _KEY for question in report.questions)
+    if is_asked or (not answer and all(row.kind is not WorkKind.other for row in sample)):
         return report
-    options = (*_OPTIONS.items(), ("", msg("Clear answer"))) if answer else tuple(_OPTIONS.items())
-    question = Question(_KEY, msg("Type for all works that have none (optional)"), options, answer)
+    question = _build_question(msg("Type for all works that have none (optional)"), answer)
     return replace(report, questions=(*report.questions, question))
 
 
 def apply_default_kind(resolved: ResolvedColumns, table: MappedTable, choices: ImportChoices) -> None:
-    """Give the rows without a type the chosen one, or else the one that the titles' heading states."""
-    stated = WorkKind.article.value if _ARTICLE_HEADING.search(table.heading(WorkField.title_main)) else ""
-    if (answer := choices.answers.get(_KEY) or stated) not in _OPTIONS:
+    """Give the rows without a type the chosen one.
+
+    If the titles' heading suggests articles, an interactive import asks, and any other assumes that type.
+    """
+    heading, answer = table.heading(WorkField.title_main), choices.answers.get(_KEY, "")
+    suggests_articles = _ARTICLE_HEADING.search(heading)
+    if not (answer or suggests_articles):
         return
     cells = resolved.cells.get(WorkField.kind, [""] * len(table.lines))
     unstated = set(filter(_is_unstated, set(cells)))
-    resolved.cells[WorkField.kind] = [answer if text in unstated else text for text in cells]
+    if not choices.is_interactive:
+        answer = answer or WorkKind.article.value
+    elif suggests_articles and unstated:
+        prompt = msg(
+            "The heading “%(column)s” suggests articles. You can select a type for all works that have none.",
+            column=heading[:60],
+        )
+        resolved.questions.append(_build_question(prompt, answer))
+    if answer in _OPTIONS:
+        resolved.cells[WorkField.kind] = [answer if text in unstated else text for text in cells]
+
+
+def _build_question(prompt: LazyMessage, answer: str) -> Question:
+    options = (*_OPTIONS.items(), ("", msg("Clear answer"))) if answer else tuple(_OPTIONS.items())
+    return Question(_KEY, prompt, options, answer)
 
 
 def _is_unstated(text: str) -> bool:

@@ -108,7 +108,8 @@ class WorksImportOptions:
 
     ``head`` is the index of the header among the non-empty rows, or -1 if there is none. ``columns`` maps
     positions to fields, and ``remembered`` holds the column choices saved from other files. ``answers`` maps
-    the keys of the report's questions to the chosen values.
+    the keys of the report's questions to the chosen values. With ``is_interactive``, which the pages set, a
+    guessed optional column or type is used only if an answer accepts it.
     """
 
     how: ReadOptions = field(default_factory=ReadOptions)
@@ -116,6 +117,7 @@ class WorksImportOptions:
     columns: Mapping[int, WorkField | None] | None = None
     remembered: SavedColumnChoices = field(default_factory=dict)
     answers: Mapping[str, str] = field(default_factory=dict)
+    is_interactive: bool = False
 
     @classmethod
     def from_choices(cls, choices: ImportChoices) -> WorksImportOptions:
@@ -124,11 +126,13 @@ class WorksImportOptions:
         if choices.columns is not None:
             columns = {position: WorkField(key) if key else None for position, key in choices.columns.items()}
         saved = {name: WorkField(key) if key else None for name, key in choices.saved_columns.items()}
-        return cls(choices.file, choices.header_row, columns, saved, choices.answers)
+        return cls(choices.file, choices.header_row, columns, saved, choices.answers, choices.is_interactive)
 
     def as_choices(self) -> ImportChoices:
         """Convert to the pipeline's choices."""
-        return ImportChoices(self.how, self.head, self.columns, self.remembered, self.answers)
+        return ImportChoices(
+            self.how, self.head, self.columns, self.remembered, self.answers, self.is_interactive
+        )
 
     def as_json(self) -> dict[str, Any]:
         """Serialize the options, except ``remembered``. `import_options_from_json` is the inverse."""
@@ -142,6 +146,7 @@ class WorksImportOptions:
             "head": self.head,
             "columns": columns,
             **({"answers": dict(self.answers)} if self.answers else {}),
+            **({"is_interactive": True} if self.is_interactive else {}),
         }
 
 
@@ -151,7 +156,12 @@ def import_options_from_json(value: Mapping[str, Any], remembered: SavedColumnCh
     if columns is not None:
         columns = {position: WorkField(column) if column else None for position, column in columns}
     return WorksImportOptions(
-        ReadOptions(*value["how"]), value["head"], columns, remembered, value.get("answers", {})
+        ReadOptions(*value["how"]),
+        value["head"],
+        columns,
+        remembered,
+        value.get("answers", {}),
+        value.get("is_interactive", False),
     )
 
 

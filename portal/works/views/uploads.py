@@ -91,6 +91,7 @@ def start_import(
     # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a
     # transaction, because it can take seconds.
     db.fetch(campaigns.require_joined, **scope, or_invited=True)
+    options = WorksImportOptions(is_interactive=True)
     if not spreadsheet.is_small_file(data) and len(data) <= spreadsheet.MAX_BYTES:
         digest = current_temp_files().put(data)
         return redirect_to_task(
@@ -100,11 +101,12 @@ def start_import(
                 **scope,
                 file_name=name[:200],
                 given=digest,
+                wanted=options,
                 allow_submitted=allow_submitted,
             )
         )
     saved_columns = db.read(service.get_column_choices, act, member_id=scope["member_id"])
-    result = spreadsheet.read_works_file(data, wanted=WorksImportOptions(remembered=saved_columns))
+    result = spreadsheet.read_works_file(data, wanted=replace(options, remembered=saved_columns))
     # Compare before the transaction, so as not to block other writers.
     compared = db.read(uploads.compare_upload, act, **scope, result=result)
     db.run(

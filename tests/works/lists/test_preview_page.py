@@ -84,3 +84,24 @@ def test_one_type_can_be_set_for_all_works_without_one(member, data, last):
     assert member.preview().sample[1].kind == last
     member.post_preview("/confirm", do="replace")
     assert "Fees" in member.page_text("?kind=article")
+
+
+@pytest.mark.parametrize("small_rows", [100, 0], ids=["request", "background"])
+def test_guessed_column_and_type_wait_for_an_answer(app, member, monkeypatch, small_rows):
+    def first_row():
+        for worker in app.extensions["rensho-workers"]():
+            worker.drain()
+        row = member.preview().sample[0]
+        return bool(row.url), row.kind
+
+    monkeypatch.setattr("portal.works.formats.spreadsheet.SMALL_ROWS", small_rows)
+    member.upload(b"Headline,rightsstatement\nFees,https://pd.example/1\nQuay,https://pd.example/2\n")
+    assert first_row() == (False, "other")
+    text = member.page_text("/preview")
+    assert "Import as “URL”" in text
+    assert "suggests articles" in text
+    assert text.count("all works that have none") == 1
+    member.post_preview("/read", **{"answer-0": "url"})
+    assert first_row() == (True, "other")
+    member.post_preview("/read", **{"answer-0": "", "answer-1": "article"})
+    assert first_row() == (False, "article")

@@ -285,10 +285,11 @@ def test_fixed_row_replaces_work_with_same_code(member):
 def test_ignored_column_is_not_guessed_again_on_next_upload(member):
     table = "題名,社内締切\n霧,2014-10-02\n雲,2015-10-02\n".encode()
     member.upload(table)
-    assert member.preview().mapping.guessed == {1}
+    assert "Import as “" in member.page_text("/preview")
     member.post_preview("/read", head="0", **{"column-0": "title", "column-1": ""})
     member.upload(table + b"\xe6\xbd\xae,2016-10-02\n")
     assert member.preview().mapping.columns == (WorkField.title_main, None)
+    assert "Import as “" not in member.page_text("/preview")
 
 
 def test_row_with_extra_cell_stays_invalid_in_error_report(member):
