@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.campaigns.letter_options import load_letter_options
 from portal.campaigns.models import Campaign
+from portal.core import layouts
 from portal.core.layouts import prints_lists_as_signed
 from portal.db import Id, Instant, Json
 
@@ -62,6 +64,27 @@ def omits_disputed_works(session: Session, campaign_id: str) -> bool:
     is_pending = ROUNDS.c.state.in_(("open", "carried")), ROUNDS.c.frozen_at.is_(None), ~_IS_SENT_BACK
     frames = session.scalars(sa.select(ROUNDS.c.frame).where(*in_case, *is_pending)).all()
     return not all(map(prints_lists_as_signed, frames))
+
+
+def prints_exhibits_as_shown(session: Session, campaign_id: str) -> bool:
+    """Return False for a case first sent before layout 10, whose letters omit exhibits that have a secret."""
+    used = (frame.get("layout", layouts.UNRECORDED) for (frame,) in _query_frames(session, campaign_id))
+    return bool(min(used, default=layouts.CURRENT) >= 10)
+
+
+def list_staying_exhibits(session: Session, campaign_id: str, frame: Any = None) -> list[Any]:
+    """Return staff's exhibits that are printed whoever signs, from *frame* or from all the rounds."""
+    frames = [frame] if frame else [row.frame for row in _query_frames(session, campaign_id)]
+    # Only a member's evidence has a salt.
+    exhibits = [exhibit for one in frames for exhibit in one.get("exhibits", ()) if "salt" not in exhibit]
+    return exhibits if exhibits and prints_exhibits_as_shown(session, campaign_id) else []
+
+
+@db.prepared_query
+def _query_frames(campaign_id: str) -> sa.Executable:
+    return sa.select(ROUNDS.c.frame).where(
+        LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
+    )
 
 
 def is_numbered(session: Session, letter_id: str) -> bool:

@@ -8,6 +8,7 @@ that has a Japanese text. It also repeats legends on later pages and lists signa
 Version 8's certificate no longer implies that every signer at Standard assurance used a personal link.
 Its schedule omits unstated types and empty columns, and prints URLs.
 Version 9 replaces the verification page with one line, and marks only a recipient edition that differs.
+Version 10 is drawn like version 9. A case that is first sent in it prints staff's exhibits whoever signs.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-CURRENT: Final = 9
+CURRENT: Final = 10
 """The layout of new rounds. A round freezes it, so that its letter is issued as its signers saw it."""
 UNRECORDED: Final = 5
 """The layout of a round that was opened before rounds recorded theirs."""

@@ -14,7 +14,7 @@ from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.correspondence.models import Delivery, Inquiry, Response
 from portal.drafting.shared_texts import list_draft_notes, map_private_answers
-from portal.evidence.service import load_exhibits, map_exhibit_texts
+from portal.evidence.service import list_staying_texts, load_exhibits, map_exhibit_texts
 from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.published_texts import list_press_lines, list_register_texts
 from portal.signoffs.rounds.case_queries import list_frames, list_round_notes
@@ -45,10 +45,11 @@ class CaseText:
 
 
 def list_case_texts(session: Session, campaign_id: str) -> list[CaseText]:
-    """Return the distinct texts, correspondence first."""
+    """Return the distinct texts, correspondence first, except those of exhibits that cannot be hidden."""
     sources = (_iter_entries, _iter_notes, _iter_exhibits, _iter_public_texts)
     texts = {text.digest: text for source in sources for text in source(session, campaign_id)}
-    return list(texts.values())
+    staying = list_staying_texts(session, campaign_id)
+    return [text for text in texts.values() if text.is_public or text.key not in staying]
 
 
 def _iter_entries(session: Session, campaign_id: str) -> Iterator[CaseText]:

@@ -23,7 +23,7 @@ from portal.campaigns.sharing import (
     unhide,
     was_exhibit_text_kept,
 )
-from portal.campaigns.signing_rounds import has_issued_letter
+from portal.campaigns.signing_rounds import has_issued_letter, list_staying_exhibits, prints_exhibits_as_shown
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
@@ -234,16 +234,35 @@ def map_exhibit_texts(exhibit: Mapping[str, Any]) -> dict[str, str]:
     return {text: f"“{text}”" if text == exhibit.get("work") else text for text in texts}
 
 
+def list_staying_texts(session: Session, campaign_id: str) -> set[str]:
+    """Return the texts of the exhibits that were sent and stay. Hiding one would show who had signed."""
+    sent = list_staying_exhibits(session, campaign_id)
+    numbers = {exhibit["number"] for exhibit in sent}
+    texts = {text for exhibit in sent for text in map_exhibit_texts(exhibit)}
+    words = [text.split() for text in texts]  # A round tidies the spacing, and has no file names.
+    return texts | {
+        text
+        for view in load_exhibits(session, campaign_id, include_removed=True)
+        if view.number in numbers
+        for text in map_exhibit_texts(vars(view))
+        if text == view.file_name or text.split() in words
+    }
+
+
 def _hide_new_secrets(session: Session, act: Actor, row: Exhibit, texts: Mapping[str, Any]) -> None:
     """Until a letter is issued, an exhibit belongs to the draft, which all signers share."""
-    if not _to_view(row).offered_by and has_issued_letter(session, row.campaign_id):
-        for key, text in map_exhibit_texts(texts).items():
+    if _to_view(row).offered_by or not has_issued_letter(session, row.campaign_id):
+        return
+    staying = list_staying_texts(session, row.campaign_id)
+    may_be_omitted = not prints_exhibits_as_shown(session, row.campaign_id)
+    for key, text in map_exhibit_texts(texts).items():
+        if key not in staying:
             hide_if_secret(
                 session,
                 row.campaign_id,
                 key,
                 text,
-                is_exhibit=True,
+                is_exhibit=may_be_omitted,
                 exempts_owner=not act.is_interactive,
                 is_title=key == row.work,
             )
@@ -253,8 +272,10 @@ def hide_omitted_exhibits(session: Session, campaign_id: str, frozen: Any, publi
     """Hide staff's descriptions that have a secret, unless the *public* edition's exhibits show them.
 
     Also hide what it omits of the record's *frozen* exhibits. Both cover the companies that did not sign,
-    so members cannot tell them from the unnamed signers.
+    so members cannot tell them from the unnamed signers. This applies only to cases from before layout 10.
     """
+    if prints_exhibits_as_shown(session, campaign_id):
+        return
     shown, exhibits = set(list_strings(public)), load_exhibits(session, campaign_id)
     offered = {view.number for view in exhibits if view.offered_by}
     unhide(session, campaign_id, public)

@@ -42,6 +42,16 @@ _STRUCTURAL_KEYS: Final = frozenset({"id", "kind", "type", "style", "align", "di
 _MAX_CONTEXT: Final = 160
 _DISTINCTIVE_LENGTH: Final = 13
 """A phrase with this many letters seldom spells a term by chance."""
+_ORDINARY_WORDS: Final = frozenset(
+    map(
+        fold,
+        "日本 全国 世界 国際 中央 東京 大阪 京都 関西 関東 九州 北海道 中国 韓国 米国 英国 アジア ジャパン "  # noqa: SIM905
+        "少年 少女 動画 映像 映画 音楽 出版 放送 新聞 写真 漫画 文化 教育 情報 技術 総合 共同 現代 第一 "
+        "アニメ ゲーム テレビ ラジオ スタジオ デジタル メディア コンテンツ "
+        "japan japanese tokyo america american british european united national international global".split(),
+    )
+)
+"""Places and trades with which so many names begin that nobody calls a company by one of them alone."""
 
 
 @dataclass(frozen=True)
@@ -229,6 +239,8 @@ def _is_short_title(span: _Span) -> bool:
 def _is_everyday_name(term: Term, span: _Span, text: str) -> bool:
     """Return True if *span*, which spells the leading words of *term*, is used as a name in *text*."""
     words = span.words
+    if fold(words) in _ORDINARY_WORDS:
+        return False
     if re.search(f"[{_UNSPACED}]", words):
         # These scripts have no capitals, but an ordinary word soon appears in several compounds.
         letter, escaped = f"(?![{_NAME_SUFFIXES}])[{_HAN_AND_HANGUL}{_KATAKANA}]", re.escape(words)

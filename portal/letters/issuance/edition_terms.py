@@ -33,6 +33,7 @@ class EditionTerms:
     ``names`` has the companies that it does not name, ``text`` adds the secret titles, and ``exhibits`` every
     title that it neither lists nor prints in its text. Companies that did not sign count, or an omission
     would show who signed. ``withholding_ids`` are the companies that have any secret.
+    ``staying`` has only the secrets, for the exhibits that are never omitted.
 
     Exhibits may repeat the texts of the case's earlier letters, and the exhibits that those ``printed``,
     except for the terms that a company has ``narrowed`` since.
@@ -44,10 +45,12 @@ class EditionTerms:
     withholding_ids: frozenset[str]
     narrowed: TermIndex = _NO_TERMS
     printed: Sequence[Mapping[str, Any]] = ()
+    staying: TermIndex = _NO_TERMS
 
-    def search_exhibit(self, exhibit: Mapping[str, Any], field: str) -> list[Mention]:
+    def search_exhibit(self, exhibit: Mapping[str, Any], field: str, *, stays: bool = False) -> list[Mention]:
         """Return the mentions in one *field* that the case's letters have not already shown."""
-        indexes = [self.narrowed] if exhibit in self.printed else [self.narrowed, self.exhibits]
+        unprinted = self.staying if stays else self.exhibits
+        indexes = [self.narrowed] if exhibit in self.printed else [self.narrowed, unprinted]
         return [one for index in indexes for one in index.find(exhibit.get(field), is_title=field == "work")]
 
 
@@ -94,6 +97,7 @@ def load_edition_terms(
         withholding_ids=frozenset(key for term in secret for key in term.owner_ids),
         narrowed=TermIndex(narrowed, shown, own_text),
         printed=[exhibit for earlier in standing for exhibit in _list_printed(earlier, edition)],
+        staying=TermIndex(secret - shown if in_exhibits else (), shown, [own_text, earlier_texts]),
     )
 
 

@@ -1,13 +1,13 @@
 """Ask the officer about each passage that may reveal a company or a work, and record the answers.
 
-A passage of the text must be kept before the letter is issued. One in an exhibit or in a signer's details is
-omitted unless it is kept. The caller checks access.
+A passage of the text, or of an exhibit that is printed as shown, must be kept before the letter is issued.
+One in another exhibit or in a signer's details is omitted unless it is kept. The caller checks access.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from portal.core.digest import digest_of
@@ -37,6 +37,7 @@ class PassageReview:
     """The review of a new record. ``keep`` has the ``target`` of each finding that the officer kept.
 
     ``signoffs`` and ``company_names`` are by company. Nobody can keep a secret of the ``promised_ids``.
+    ``told_ids`` has, for the number of each exhibit that is printed as shown, the companies that know this.
     """
 
     full: dict[str, Any]
@@ -46,13 +47,14 @@ class PassageReview:
     company_names: Mapping[str, Mapping[str, str]]
     promised_ids: Collection[str]
     keep: Collection[str]
+    told_ids: Mapping[int, Collection[str]] = field(default_factory=dict)
 
     def apply(self) -> list[Finding]:
         """Write the omissions and the kept passages into ``full``, and return what was not kept."""
         self.full.setdefault("redacted", {})
         findings = [*self._check_promises(), *self._check_text()]
         if not uses_frozen_search(self.full):
-            findings += [*self._omit_creators(), *self._omit_exhibit_fields(), *self._omit_signer_details()]
+            findings += [*self._omit_creators(), *self._check_exhibits(), *self._omit_signer_details()]
         omit_exhibit_urls(self.full, self.works)
         distinct: dict[str, Finding] = {}
         for finding in findings:
@@ -165,14 +167,24 @@ class PassageReview:
                     omitted[edition].add(value)
         self.full["redacted"]["creators"] = {key: sorted(values) for key, values in omitted.items()}
 
-    def _omit_exhibit_fields(self) -> Iterator[Finding]:
-        """Ask once about each exhibit. All its fields are omitted, since any may describe what one names."""
+    def _check_exhibits(self) -> Iterator[Finding]:
+        """Ask once about each exhibit. An omission covers all fields: any may describe what one names."""
         by_number: dict[int, list[tuple[EditionKind, Mention]]] = {}
         for edition in self.terms:
             for number, mention in self._search_exhibits(edition):
                 by_number.setdefault(number, []).append((edition, mention))
         for number, matches in sorted(by_number.items()):
             mention = _join([found for _edition, found in matches])
+            if number in self.told_ids:
+                message = msg(
+                    "Exhibit %(n)s may show something that %(company)s withholds, and the company has not "
+                    "agreed that it stays: “%(passage)s”",
+                    n=number,
+                    company=self._name_owners(mention),
+                    passage=mention.passage,
+                )
+                yield Finding(PASSAGE, message, blocking=True, target=digest_of([number, mention.passage]))
+                continue
             is_public_only = all(edition is EditionKind.public for edition, _found in matches)
             message = msg(
                 "Exhibit %(n)s may refer to %(company)s or its work, so %(editions)s will omit its "
@@ -197,8 +209,10 @@ class PassageReview:
             for exhibit in editions.get_edition_exhibits(self.full, edition)
             for field in EXHIBIT_FIELDS
             if (exhibit["number"], field) not in omitted
-            for mention in self.terms[edition].search_exhibit(exhibit, field)
-            if self._list_concerned(mention)
+            for mention in self.terms[edition].search_exhibit(
+                exhibit, field, stays=exhibit["number"] in self.told_ids
+            )
+            if set(self._list_concerned(mention)).difference(self.told_ids.get(exhibit["number"], ()))
         ]
 
     def _omit_signer_details(self) -> Iterator[Finding]:

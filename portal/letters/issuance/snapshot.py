@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 from sqlalchemy.orm import Session
 
 from portal.campaigns.service import list_participants
+from portal.campaigns.signing_rounds import list_staying_exhibits
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import get_localized_text, msg
@@ -37,7 +38,7 @@ from portal.members import service as members
 from portal.members.aliases import map_aliases
 from portal.signoffs.answers.entry import describe_location, describe_names, describe_signer
 from portal.signoffs.disclosure.matcher import Matcher
-from portal.signoffs.disclosure.promises import list_promised_ids, uses_frozen_search
+from portal.signoffs.disclosure.promises import list_promised_ids, map_told_ids, uses_frozen_search
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.rounds.case_queries import list_roll_names
 from portal.signoffs.rounds.frame import has_schedule, list_enclosed_exhibits, list_issuer_ids
@@ -97,6 +98,9 @@ def build_reviewed_record(
         company_names=members.member_names(session, company_ids),
         promised_ids=list_promised_ids(session, campaign_id),
         keep=keep,
+        told_ids=map_told_ids(
+            session, campaign_id, list_staying_exhibits(session, campaign_id, frozen.frame)
+        ),
     )
     return full, works, review.apply()
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import sqlalchemy as sa
@@ -10,8 +10,11 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns.case_facts import TEXTS
 from portal.campaigns.secrets import list_terms
+from portal.campaigns.sharing import is_hidden
+from portal.campaigns.signing_rounds import prints_exhibits_as_shown
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Publication
+from portal.evidence.service import load_exhibits, map_exhibit_texts
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.redaction import list_member_names
 from portal.lib.mentions import Mention, Term, TermIndex
@@ -22,7 +25,7 @@ from portal.signoffs.disclosure.passages import list_party_names
 def note_mentions(
     session: Session, campaign_id: str, full: Mapping[str, Any], choice: Publication | None
 ) -> Iterator[Finding]:
-    """Yield at most one warning for the planned record *full*, and none for a supplement's fixed text.
+    """Yield the findings on the text and exhibits of the planned record *full*. A supplement has none.
 
     A member is not listed if it has agreed to be named, or if a sealed letter has the same sentence.
     """
@@ -47,6 +50,36 @@ def note_mentions(
     if secrets or members:
         fix = "text" if any(index.find(text) for index in indexes) else "addressee"
         yield Finding("mention", _describe(secrets, members, is_nameless=is_nameless), fix=fix)
+    if full["exhibits"] and prints_exhibits_as_shown(session, campaign_id):
+        yield from _check_exhibits(session, campaign_id, indexes if is_nameless else indexes[:1])
+
+
+def _check_exhibits(session: Session, campaign_id: str, indexes: Sequence[TermIndex]) -> Iterator[Finding]:
+    """Block each of staff's exhibits that is hidden, and list what the others mention in one warning."""
+    found: dict[str, list[Mention]] = {}
+    for exhibit in load_exhibits(session, campaign_id):
+        texts = [] if exhibit.offered_by else list(map_exhibit_texts(vars(exhibit)))
+        if is_hidden(session, campaign_id, texts):
+            message = msg(
+                "Exhibit %(n)s is hidden from members. Share or remove it before you send the letter.",
+                n=exhibit.number,
+            )
+            yield Finding("hidden_exhibit", message, blocking=True, fix="exhibit")
+        elif mentions := [
+            mention
+            for index in indexes
+            for text in texts
+            for mention in index.find(text, is_title=text == exhibit.work)
+        ]:
+            found[str(exhibit.number)] = mentions
+    if found:
+        message = msg(
+            "The exhibits (%(numbers)s) may mention something that is not public: %(names)s. Every company "
+            "that you ask will see them, and they are printed as shown.",
+            numbers=", ".join(found),
+            names=_join_terms(mention for mentions in found.values() for mention in mentions),
+        )
+        yield Finding("mention", message, fix="exhibit")
 
 
 def _describe(secrets: list[Mention], members: list[Mention], *, is_nameless: bool) -> LazyMessage:

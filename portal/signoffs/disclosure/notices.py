@@ -18,6 +18,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns.secrets import list_letter_documents, list_terms
 from portal.campaigns.sharing import is_hidden
+from portal.campaigns.signing_rounds import list_staying_exhibits
 from portal.core.digest import digest_of
 from portal.drafting import service as drafting
 from portal.evidence.offers import list_offered_titles
@@ -38,7 +39,7 @@ from portal.signoffs.disclosure.passages import (
     list_letter_texts,
     list_party_names,
 )
-from portal.signoffs.disclosure.promises import list_promised_ids, uses_frozen_search
+from portal.signoffs.disclosure.promises import EXHIBITS_NOTICE, list_promised_ids, uses_frozen_search
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
@@ -56,19 +57,26 @@ _MANY_WORKS: Final = 10**9
 class MentionNotice:
     """The passages that mention a member or its works.
 
-    ``in_text`` will stay in the letter, and ``in_exhibits`` are left out of an edition that it does not agree
-    to, unless the officer keeps them. ``possible`` is always empty. ``is_required`` is True if the quorum
-    rule singles the member out, for example as the only one in a category.
+    ``in_text`` will stay in the letter. So will ``in_exhibits`` if ``exhibits_stay``; otherwise they are left
+    out of an edition that it does not agree to, unless the officer keeps them. ``possible`` is always empty.
+    ``is_required`` is True if the quorum rule singles the member out, such as the only one in a category.
     """
 
     in_text: tuple[Mention, ...] = ()
     possible: tuple[Mention, ...] = ()
     in_exhibits: tuple[Mention, ...] = ()
     is_required: bool = False
+    exhibits_stay: bool = False
 
     def digest_passages(self, kind: str) -> str:
-        """Return the form value that lists the passages in the text that mention this *kind* of term."""
-        return " ".join(digest_of(mention.passage) for mention in self.in_text if mention.kind == kind)
+        """Return the form value that lists the passages in the text that mention this *kind* of term.
+
+        The notice about exhibits goes with the works, because withholding a name also withholds them.
+        """
+        digests = [digest_of(mention.passage) for mention in self.in_text if mention.kind == kind]
+        if self.exhibits_stay and kind == TermKind.work:
+            digests.append(EXHIBITS_NOTICE)
+        return " ".join(digests)
 
 
 @dataclass(frozen=True)
@@ -113,7 +121,6 @@ def get_mention_notice(
 
     titles = works.load_candidate_titles(session, submission_id, list_prefixes) if submission_id else []
     titles += _list_own_offered_titles(session, view, line.member_id) if with_offers else ()
-
     names = [*_list_names(line), *map_aliases(session).get(line.member_id, ())]
 
     def search(*other_names: str, sealed: Sequence[object] = ()) -> tuple[list[Mention], list[Mention]]:
@@ -142,6 +149,7 @@ def get_mention_notice(
         in_text=_summarize(mentions),
         in_exhibits=_summarize(in_exhibits),
         is_required=_is_singled_out(session, view, line.member_id),
+        exhibits_stay=bool(list_staying_exhibits(session, view.campaign_id, view.frame)),
     )
 
 

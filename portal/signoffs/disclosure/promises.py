@@ -6,8 +6,8 @@ withholds. Now it is shown the passage and told that it will stay, and its evide
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -19,6 +19,9 @@ from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import APPROVALS, Round, Signoff
 from portal.signoffs.requests.models import select_case_letters
 
+EXHIBITS_NOTICE: Final = digest_of("rensho/exhibits-stay/1")
+"""Among the ``passages`` of a signer that was told that staff's exhibits and their images will stay."""
+
 
 def uses_frozen_search(letter: Mapping[str, Any]) -> bool:
     """Return True if a frame or record has a layout whose omissions the frozen `Matcher` decides."""
@@ -28,6 +31,30 @@ def uses_frozen_search(letter: Mapping[str, Any]) -> bool:
 def was_shown(signoff: SignoffView | None, passage: str) -> bool:
     """Return True if the signer was told that *passage* will stay in the letter."""
     return signoff is not None and digest_of(passage) in signoff.act.get("passages", ())
+
+
+def map_told_ids(
+    session: Session, campaign_id: str, exhibits: Sequence[Mapping[str, Any]]
+) -> dict[int, set[str]]:
+    """Map the number of each of a frame's *exhibits* to the companies that were told that it will stay.
+
+    Any round of the case counts if it had the identical exhibit. A recorded approval's email always says so.
+    """
+    if not exhibits:
+        return {}
+    shown = {row.id: row.frame["exhibits"] for row in _query_frames(session, campaign_id)}
+    approvals = sa.select(Signoff.member_id, Signoff.round_id, Signoff.act).where(
+        Signoff.round_id.in_(list(shown)), Signoff.decision.in_(APPROVALS)
+    )
+    told = [
+        row
+        for row in session.execute(approvals)
+        if row.act.get("recorded") or EXHIBITS_NOTICE in row.act.get("passages", ())
+    ]
+    return {
+        exhibit["number"]: {row.member_id for row in told if exhibit in shown[row.round_id]}
+        for exhibit in exhibits
+    }
 
 
 def list_promised_ids(session: Session, campaign_id: str) -> set[str]:

@@ -186,7 +186,8 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
             None if is_named else self.passages_if_unnamed.data,
             None if is_listed else self.passages_if_unlisted.data,
         )
-        return re.findall("sha256:[0-9a-f]{64}", " ".join(filter(None, values)))[:MAX_PASSAGES]
+        # The notice about exhibits has a digest too.
+        return re.findall("sha256:[0-9a-f]{64}", " ".join(filter(None, values)))[: MAX_PASSAGES + 1]
 
     @property
     def entered_latin_name(self) -> str | None:
