@@ -23,7 +23,6 @@ NAMES = {"en": "Aoba Studio", "ja": "青葉スタジオ"}
 SAMPLES = {
     **dict.fromkeys(["at", "backup_at", "deadline", "earlier", "expires_at", "until"], TIME),
     **dict.fromkeys(["count", "left", "minutes", "remarks", "revision"], 2),
-    "added_list": {"at": TIME, "count": 2},
     "addressees": [NAMES],
     "changes": [["teh", "the"]],
     "companies": [{"names": NAMES, "comments": 1, "replies": 2, "proposals": 3}],
@@ -33,6 +32,7 @@ SAMPLES = {
     "original": {"date": TIME, "reference": "A-1"},
     "tally": {"approved": 2, "roll": 3},
     "unscheduled": ["A-1"],
+    "works_list": {"at": TIME, "count": 2, "titles": ["X"], "name": "Aya", "by_staff": False},
 }
 """Context values by name. Any other is plain text, or `NAMES` if the template applies ``in_language``."""
 BUILT_IN = {"_", "ngettext", "language"}

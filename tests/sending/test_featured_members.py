@@ -1,7 +1,10 @@
 """What a featured company reads about itself before it signs and after the letter is issued."""
 
+from datetime import timedelta
+
 import pytest
 import sqlalchemy as sa
+import time_machine
 
 from portal import db
 from portal.core.permissions import Role
@@ -12,8 +15,10 @@ from portal.rehearsal.scenario import seal_letter
 from portal.signoffs import service as signoffs
 from tests.conftest import make_actor
 from tests.lib.pdf.poppler import extract_pdf_text
-from tests.sending.link_visitor import Visitor, circulate, execute, letter  # noqa: F401 - a fixture
+from tests.sending.link_visitor import JANE, Visitor, circulate, execute, letter, read_mail  # noqa: F401 - a fixture
+from tests.sending.review_page import site  # noqa: F401 - a fixture
 from tests.sending.signatories import sign
+from tests.signoffs.views.browsing import Page
 
 DIRK, DANA = "dirk@delta.example", "dana@delta.example"
 LINES = f"ACME, Jane Smith, jane@acme.example\nDelta GmbH, Dirk Roth, {DIRK}\nDelta Ltd, Dana Fox, {DANA}"
@@ -95,3 +100,17 @@ def test_issued_letter_shows_the_sealed_paragraph_that_the_reader_may_see(app, c
     )
     db.run(supplements.withdraw_name, acme, issue_id=issue_id)
     assert read(dirk) == []
+
+
+@pytest.mark.integration
+def test_recorded_answer_shows_the_sentence_and_covers_typed_titles(site, case):  # noqa: F811
+    view, staff = case.send(LINES), site.client(case.staff)
+    form = Page(staff, staff.get(f"/rounds/{view.id}/heard/{case.members['Acme, Inc.']}"))
+    fields = {"pasted": "Yes.", "naming": "public", "listing": "public", "works_titles": "Sun"}
+    with time_machine.travel(timedelta(minutes=2)):
+        form.press("Record approval and authority to send", **fields, asks_list="y")
+    email = " ".join(read_mail(JANE)[-1].split())
+    assert "includes this works list (1 work)" in email
+    for text in form.text, email:
+        assert SENTENCE in text
+        assert "Salt Road" not in text

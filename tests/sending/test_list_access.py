@@ -8,6 +8,7 @@ from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import add_colleague
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.endings import settle_ending
+from portal.signoffs.service import close_round
 from tests.sending.link_visitor import JANE, Visitor, letter
 
 __all__ = ["letter"]  # fixture
@@ -17,7 +18,7 @@ OMAR = "omar@acme.example"
 
 def test_colleague_cannot_change_a_signed_list_through_another_letter_of_the_case(app, letter):
     db.run(add_colleague, letter.staff, member_id=letter.members["Acme, Inc."], person=CompanyPerson(OMAR))
-    first = letter.send(copy_colleagues=True)
+    first = letter.send(rule="1", copy_colleagues=True)
     jane = Visitor(app).start_session()
     text = db.fetch(drafting.load_revision, first.revision_id).document
     letter.letter = db.run(create_follow_up_letter, letter.staff, letter_id=first.letter_id, text=text)
@@ -28,6 +29,8 @@ def test_colleague_cannot_change_a_signed_list_through_another_letter_of_the_cas
         "Approve and sign", title="Counsel", works_titles="Paper Moon"
     )
     assert "Thank you" in jane.text
+    assert omar.open(works_page).status == 403
+    db.run(close_round, letter.staff, round_id=first.id)
     assert omar.open(works_page).status == 403
 
 

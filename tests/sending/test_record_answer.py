@@ -99,7 +99,7 @@ def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):  # noqa: F811
     upload = form.open(form.html.xpath("//a[.='Add a works list']/@href")[0])
     upload.press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv")).press("Submit this list")
     form = open_form(staff, view)
-    assert count_visible_words(form) <= 120
+    assert count_visible_words(form) <= 140  # With the list and its checkbox.
     page = form.press(APPROVE, pasted=EMAIL)
     assert "Listing of works : Select what the company agreed to." in page.text
     assert "Listing of works Only the recipients" in page.press(APPROVE, listing="addressee").text

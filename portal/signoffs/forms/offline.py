@@ -139,6 +139,9 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
         ],
         validate_choice=False,
     )
+    with_list = BooleanField(_l("This list came with the answer"))
+    asks_list = HiddenField()
+    """Set if the page had that checkbox. Released clients send neither."""
     works_titles = TextAreaField(_l("Company’s works, one title per line (optional)"))
     corrections = BooleanField(_l("Allow editorial corrections"))
     section = SelectField(_l("Relevant part of the letter"), validate_choice=False)
@@ -170,6 +173,7 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
                 name: self[name].data for name in ("text", "mandate", "naming", "listing", "corrections")
             },
             "reason": self.reason.data or "",
+            "with_list": self.with_list.data if self.asks_list.data else None,
             "printed_person": self.printed_person,
             "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
             "key": self.key.data or "",

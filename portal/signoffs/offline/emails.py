@@ -11,13 +11,16 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
+from portal.drafting.service import load_revision
 from portal.members import service as members
 from portal.notifications import outbox
+from portal.signoffs.answers.featured import find_featured_sentence
+from portal.signoffs.consents import Naming
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.emails import notify_company
 from portal.signoffs.receipts.labels import format_printed_person
 from portal.signoffs.rounds.frame import list_issuer_ids
-from portal.works.service import get_latest_submission
+from portal.signoffs.schedule.list_summary import find_signable_list, summarize_list
 
 
 def request_offline_confirmation(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:
@@ -51,11 +54,8 @@ def notify_offline_answer_recorded(
 
     Raises `Conflict` if there is no recipient: an answer is never recorded without the member being notified.
     """
-    works = get_latest_submission(session, round_.campaign_id, signoff.member_id)
     context = {
-        "added_list": {"count": works.count, "at": works.submitted_at.isoformat()}
-        if signoff.approves and works and works.by_staff and works.id == signoff.submission_id
-        else None,
+        **(_describe_approval(session, round_, signoff) if signoff.approves else {}),
         "signoff_id": signoff.id,
         "decision": signoff.decision.value,
         "heard": dict(heard),
@@ -77,6 +77,19 @@ def notify_offline_answer_recorded(
         raise Conflict(
             msg("This company cannot be notified. Choose “Change signer” on the Status page first.")
         )
+
+
+def _describe_approval(session: Session, round_: RoundView, signoff: SignoffView) -> dict[str, Any]:
+    """Return what the signing page would have shown: the works list and a featured company's sentence."""
+    submission = find_signable_list(session, round_, signoff.member_id)
+    document = load_revision(session, round_.revision_id).document
+    featured = find_featured_sentence(session, round_.campaign_id, round_.frame, document, signoff.member_id)
+    is_named = signoff.consents and signoff.consents.naming is not Naming.unnamed
+    return {
+        "works_list": submission and summarize_list(session, submission),
+        "omits_list": signoff.submission_id is None,
+        "featured": list(featured.texts.values()) if featured and is_named else None,
+    }
 
 
 def _queue_email(

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -68,7 +68,9 @@ from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.queries import build_round_view, get_roll_line
 from portal.signoffs.rounds.returning import return_if_quorum_lost
 from portal.signoffs.rounds.signed_names import apply_current_names
+from portal.signoffs.schedule.list_summary import find_signable_list
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
+from portal.works.submissions.summary import has_changed_since
 
 OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"
 """Kind of the audit log entry that is written, in addition to the usual one, for an offline sign-off."""
@@ -96,6 +98,7 @@ def record_offline_answer(
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
     printed_person: Mapping[str, str] | None = None,
+    with_list: bool | None = None,
 ) -> OfflineAnswerView:
     """Record an offline answer and ask other staff to confirm it.
 
@@ -104,12 +107,12 @@ def record_offline_answer(
     is pending, and `ValidationError` if the decision, source or evidence is incomplete.
 
     For the decision ``withdraw``, *shown* is ignored and may be None; see `withdrawals.validate_withdrawal`.
+    *with_list* states whether the works list came with the answer: see `_omits_list`.
     """
     require_permission(act, Permission.answer_record)
     row = db.lock_row(session, Round, round_id)
     _require_on_roll(session, round_id, member_id, decision)
-    existing = session.scalar(sa.select(OfflineAnswer).filter_by(round_id=round_id, key=key))
-    if existing is not None:
+    if existing := session.scalar(sa.select(OfflineAnswer).filter_by(round_id=round_id, key=key)):
         return to_offline_view(session, existing)
     _require_independent(session, act, member_id, heard.name)
     if decision == Decision.withdraw:
@@ -133,20 +136,26 @@ def record_offline_answer(
         content |= {"printed": printed} if printed else {}
         (line,) = apply_current_names(session, [get_roll_line(session, round_id, member_id)])
         content["company_name"] = digest_name(view, line)
-    answer = OfflineAnswer(
-        id=new_id(),
-        round_id=round_id,
-        member_id=member_id,
-        key=key,
-        heard=_serialize_source(heard),
-        content=content,
-        shown=shown.as_json(),
-        files=[_store_evidence_file(upload, files) for upload in uploads],
-        person_id=act.person_id,
-        person_name=act.person_name,
-        at=act.at,
+        if parsed_consents and _omits_list(session, view, member_id, heard.at, with_list=with_list):
+            content["omits_list"] = True
+    stored = [_store_evidence_file(upload, files) for upload in uploads]
+    answer = OfflineAnswer(member_id=member_id, key=key, content=content, shown=shown.as_json(), files=stored)
+    return _submit_for_confirmation(session, act, view, answer, heard)
+
+
+def _omits_list(
+    session: Session, view: RoundView, member_id: str, answered_at: datetime, *, with_list: bool | None
+) -> bool:
+    """Return True if the list changed after the minute of the answer, and did not come with it.
+
+    If the caller does not say (None), only a list that staff provided counts as having come with it.
+    """
+    latest = find_signable_list(session, view, member_id)
+    if latest is None or (latest.by_staff if with_list is None else with_list):
+        return False
+    return has_changed_since(
+        session, latest, answered_at.replace(second=0, microsecond=0) + timedelta(minutes=1)
     )
-    return _submit_for_confirmation(session, act, view, answer)
 
 
 def _require_on_roll(session: Session, round_id: str, member_id: str, decision: str) -> None:
@@ -156,9 +165,11 @@ def _require_on_roll(session: Session, round_id: str, member_id: str, decision: 
 
 
 def _submit_for_confirmation(
-    session: Session, act: Actor, view: RoundView, answer: OfflineAnswer
+    session: Session, act: Actor, view: RoundView, answer: OfflineAnswer, source: OfflineAnswerSource
 ) -> OfflineAnswerView:
     """Store and log the answer, and email the staff who can confirm it."""
+    answer.id, answer.round_id, answer.heard = new_id(), view.id, _serialize_source(source)
+    answer.person_id, answer.person_name, answer.at = act.person_id or "", act.person_name, act.at
     session.add(answer)
     session.flush()
     log.append(session, act, "signoffs:answer:heard", answer.id, {"round": view.id})
@@ -316,7 +327,7 @@ def _require_confirmable(
     submission = get_current_submission(session, round_.campaign_id, view.member_id)
     require_current(round_, submission, DisplayedDigests(**session.get_one(OfflineAnswer, view.id).shown))
     _require_nothing_newer(session, round_.id, view.member_id, datetime.fromisoformat(view.heard["at"]))
-    return submission
+    return SubmissionRef() if view.content.get("omits_list") else submission
 
 
 def reject_offline_answer(

@@ -49,4 +49,5 @@ def record_with_works(
     if new := select_new_works(session, campaign_id, member_id, rows, [row.title for row in listed]):
         added = provide_list(session, act, campaign_id=campaign_id, member_id=member_id, rows=listed + new)
         answer["shown"] = replace(answer["shown"], submission=added.digest)
+    answer["with_list"] = True
     return record(session, act, **answer)

@@ -22,13 +22,14 @@ from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting.text.document import check_text
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
-from portal.members.member_merge import get_company_id
+from portal.members.member_merge import get_company_id, list_company_ids
 from portal.signoffs import tally
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import case, links
 from portal.signoffs.requests.models import SignatureRequest, is_only_for_works
 from portal.signoffs.requests.signer_fields import JOB_TITLE
 from portal.signoffs.requests.stage import Stage
+from portal.signoffs.rounds.deferral import get_deferrals
 
 MAX_TITLE = JOB_TITLE.max_length
 """Maximum length of a job title, in characters."""
@@ -80,7 +81,7 @@ def find_granted_role(
         stage.for_supporter,
         bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, row, stage) if uses_link else None,
         is_copy=row.is_copy,
-        denied=_list_denied(session, act, row, stage),
+        denied=_list_denied(session, row, stage),
         has_left=has_left,
         needs_name=not row.name,
     )
@@ -98,18 +99,27 @@ def find_granted_role(
     )
 
 
-def _list_denied(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> frozenset[Permission]:
-    """Stop a colleague who is copied from preparing an answer, or changing a list that has been signed."""
-    if not row.is_copy:
+def _list_denied(session: Session, row: SignatureRequest, stage: Stage) -> frozenset[Permission]:
+    """Stop a colleague from preparing an answer, or changing a list that has been signed."""
+    if not row.for_works:
         return frozenset()
-    stages = case.get_case_stages(session, stage.campaign_id, row.member_id).values()
-    has_signed = any(
-        answer.approves
-        for one in stages
-        if one.round and (one.letter_id == stage.letter_id or one.is_open(act.at))
-        for answer in tally.get_member_signoff(session, one.round.id, one.entry_id or "", act.at).values()
-    )
+    has_signed = has_unissued_signature(session, stage.campaign_id, row.member_id)
     return frozenset({Permission.answer_prepare, *(_LIST_PERMISSIONS if has_signed else ())})
+
+
+def has_unissued_signature(session: Session, campaign_id: str, member_id: str) -> bool:
+    """Return True if the company's latest answer to any unissued letter of the case is an approval.
+
+    That includes a signature that waits for the next supplement. The caller checks access.
+    """
+    member_ids = list_company_ids(session, member_id)
+    return any(
+        stage.round.frozen_at is None or (key, None) in get_deferrals(session, stage.round.id).items()
+        for stage in case.get_case_stages(session, campaign_id, member_id).values()
+        if stage.round and stage.round.leads_to_letter
+        for key, answer in tally.get_latest_answers_for(session, stage.round.id, member_ids).items()
+        if answer.approves
+    )
 
 
 def _is_strong_enough(

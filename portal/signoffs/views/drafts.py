@@ -137,7 +137,8 @@ def _continue(letter_id: str, form: DraftForm) -> ResponseReturnValue:
             return redirect(url_for("drafting.revision", revision_id=stage.revision_id), 303)
     except PortalError as error:
         return _render_own_page(letter_id, form, to_form_errors(error))
-    is_offered = stage.is_open(act.at) and (stage.collects_works if task is LinkTask.works else is_signer)
+    may_upload = stage.collects_works and act.may(Permission.works_upload)
+    is_offered = stage.is_open(act.at) and (may_upload if task is LinkTask.works else is_signer)
     endpoint = _TASK_ENDPOINTS.get(task) if is_offered else None
     return redirect(url_for(endpoint or "signoffs.letter", letter_id=letter_id), 303)
 

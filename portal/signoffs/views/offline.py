@@ -17,6 +17,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
 from portal.signoffs import service, tally
+from portal.signoffs.answers.featured import find_featured_sentence
 from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.forms.answers import restrict_consent_choices
@@ -44,6 +45,7 @@ from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names
+from portal.signoffs.schedule.list_summary import find_signable_list
 from portal.signoffs.schedule.signing_list import parse_titles
 from portal.signoffs.views.base import bp, get_section_headings, merge_form_errors, refresh_digest_fields
 from portal.signoffs.views.signing_list import read_typed_works
@@ -51,7 +53,7 @@ from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, flash_problem
 from portal.works import service as works
 from portal.works.submissions.reuse import has_own_list
 
@@ -173,6 +175,15 @@ def _read_works(form: OfflineAnswerForm) -> list[works.WorkRow]:
 
 
 def _show_receipt(receipt: ReceiptView) -> ResponseReturnValue:
+    assert receipt.signoff.recorded is not None
+    answer = db.read(get_offline_answer, current_actor(), heard_id=receipt.signoff.recorded["id"])
+    if answer.content.get("omits_list"):
+        flash_problem(
+            msg(
+                "The works list changed after this answer, so it is left out until the company’s signer "
+                "confirms it."
+            )
+        )
     message = msg("Answer confirmed. The company will be notified.")
     return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
 
@@ -192,12 +203,15 @@ def _is_first_version(view: RoundView) -> bool:
 def _prefill(form: OfflineAnswerForm, view: RoundView, member_id: str) -> None:
     """Fill in the signer and, where it is safe, the current time. No consent is selected.
 
-    The time would let an old email pass for an answer to a changed letter, or override a later answer.
+    The time would let an old email pass for an answer to a changed letter or list, or override a later one.
     """
     form.decision.data = request.args.get("decision")
     form.channel.data, form.naming.data = Channel.mail.value, None
     if signer := db.fetch(find_signer, build_round_stage(view), member_id):
         form.name.data, form.office.data = signer.name, signer.title
+    latest = db.fetch(find_signable_list, view, member_id)
+    if latest and not latest.by_staff and latest.submitted_at > view.opened_at:
+        return
     if _is_first_version(view) and not db.fetch(tally.list_signoff_history, view.id, member_id):
         form.at.data = current_actor().at.astimezone(get_user_timezone())
 
@@ -224,6 +238,8 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
     has_list = has_schedule(view.frame) and submission.works > 0
     form.require_choices(has_list=has_list)
     changed_at = view.amendments[-1].at if view.amendments else view.opened_at
+    if form.submission.data != submission.digest:
+        form.with_list.data = False
     digests = get_current_digests(view, submission.digest).as_json()
     stale_errors = refresh_digest_fields(
         form, {name: digest or "" for name, digest in digests.items()}, STALE_CONTENT_MESSAGES
@@ -234,7 +250,8 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
         "signoffs/record.html",
         round=view,
         line=line,
-        works=submission.works,
+        submission=db.fetch(find_signable_list, view, member_id),
+        featured=db.fetch(find_featured_sentence, view.campaign_id, view.frame, revision.document, member_id),
         has_list=has_list,
         takes_titles=has_schedule(view.frame) and not db.fetch(has_own_list, view.campaign_id, member_id),
         approves=form.approves,
@@ -269,14 +286,14 @@ def _read_pasted_text(view: OfflineAnswerView) -> str:
     return current_installation().files.get(first["sha256"]).decode(errors="replace")
 
 
-def _list_titles_to_check(act: Actor, view: OfflineAnswerView, round_: RoundView) -> list[str]:
-    """Return the titles of a pending approval's list, if staff entered it, for the colleague who confirms."""
+def _find_list_to_check(
+    act: Actor, view: OfflineAnswerView, round_: RoundView
+) -> works.SubmissionView | None:
+    """Return a pending approval's list, for the colleague who confirms."""
     if not (view.state == "waiting" and view.content["consents"] and act.may(Permission.answer_confirm)):
-        return []
-    latest = db.fetch(works.get_latest_submission, round_.campaign_id, view.member_id)
-    if not (latest and latest.by_staff and latest.digest == view.shown["submission"]):
-        return []
-    return list(db.fetch(works.load_submission_rows, latest.id).fields["title"])
+        return None
+    latest = db.fetch(find_signable_list, round_, view.member_id)
+    return latest if latest and latest.digest == view.shown["submission"] else None
 
 
 def _render_offline_answer(
@@ -295,7 +312,7 @@ def _render_offline_answer(
     page = render_template(
         "signoffs/heard_answer.html",
         answer=view,
-        titles=_list_titles_to_check(act, view, round_),
+        submission=_find_list_to_check(act, view, round_),
         pasted=_read_pasted_text(view),
         round=round_,
         earlier=db.fetch(get_earlier_consents, round_, view.member_id),

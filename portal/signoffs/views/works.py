@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
@@ -16,9 +18,11 @@ from portal.signoffs.answers import participation
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.forms.answers import SignoffForm
+from portal.signoffs.requests.grants import has_unissued_signature
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.schedule.changes import LetterChanges, get_letter_changes
+from portal.signoffs.schedule.list_summary import summarize_list
 from portal.signoffs.schedule.missing_titles import MissingTitles, find_missing_titles
 from portal.signoffs.views.answers import keep_answer, process_answer, render_signing_page, restore_approval
 from portal.signoffs.views.base import bp
@@ -111,6 +115,11 @@ def letter_changes(round_id: str) -> LetterChanges:
     return db.fetch(get_letter_changes, round_id, act.at)
 
 
+@bp.app_template_global("summarize_list")
+def _summarize_list(submission: works.SubmissionView) -> dict[str, Any]:
+    return db.fetch(summarize_list, submission)
+
+
 @bp.app_template_global()
 def signed_list(campaign_id: str, signoff: SignoffView) -> works.SubmissionView | None:
     """Return the submission that a sign-off covers, if any."""
@@ -157,7 +166,9 @@ def respond_to_upload(
         stage=stage,
         form=form,
         problems=form.problems,
-        delegates=act.may(Permission.signoff_place) and stage.assurance is Assurance.standard,
+        delegates=act.may(Permission.signoff_place)
+        and stage.assurance is Assurance.standard
+        and not db.fetch(has_unissued_signature, stage.campaign_id, act.member_id or ""),
     )
     return page, form.status_code
 

@@ -56,6 +56,7 @@ class OfflineAnswerRules(BaseCampaignMachine):
             shown=shown,
             uploads=[members.EvidenceUpload("note.txt", b"They rang at nine.")],
             files=FILES,
+            with_list=True,
             key=new_id(),
             **self.contents(content),
         )

@@ -324,3 +324,14 @@ def test_notice_names_the_added_list_that_went_with_a_signature(voting, decision
     voting.submissions = {added.member_id: added}
     confirm(voting, record_answer(voting, decision=decision))
     assert ("(2 works)" in " ".join(read_emails("signoffs/recorded")[0].split())) == (decision == "approve")
+
+
+@pytest.mark.parametrize(
+    ("title", "with_list", "count"), [("Sun", False, 1), ("Moon", False, 0), ("Moon", None, 1)]
+)
+def test_later_list_from_staff_is_covered_if_unchanged_or_not_asked_about(voting, title, with_list, count):
+    scope = {"campaign_id": voting.campaign_id, "member_id": voting.member_ids[0]}
+    db.run(provide_list, voting.staff, **scope, rows=[WorkRow("Sun")])
+    added = db.run(provide_list, voting.second, **scope, rows=[WorkRow(title)])
+    voting.submissions = {added.member_id: added}
+    assert confirm(voting, record_answer(voting, with_list=with_list)).signoff.works == count

@@ -10,7 +10,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Factor, FactorKind
 from portal.core.errors import Conflict, Forbidden, NotFound, RateLimitExceeded, ValidationError
 from portal.core.i18n.messages import msg
-from portal.core.permissions import Role
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.identity.login.password_reset import JOB
 from portal.jobs.models import Job
@@ -39,6 +39,7 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.signoffs.scenario import create_test_campaign
+from tests.support.scenarios.corrections import add_second_staff_user, amend
 from tests.support.scenarios.link_signer import actor_at, get_signer_actor
 from tests.support.sessions import ensure_authenticator, start_test_session
 
@@ -281,3 +282,10 @@ def test_staff_user_signing_for_company_regains_staff_seat_on_other_pages(app, v
     assert "Approve and sign" in client.get(page).text
     assert client.get("/members").status_code == 200
     assert client.get(page).status_code == 404
+
+
+def test_signed_list_stays_locked_during_an_objection_period(app, vote):
+    sign(vote, get_signer_actor(app, vote, send_request(vote)))
+    token = send_request(vote, "works@company.example", use_case=requests.request_works)
+    amend(vote, act=add_second_staff_user(vote, vote.staff.at))
+    assert not get_signer_actor(app, vote, token).may(Permission.works_edit)

@@ -1,0 +1,50 @@
+"""Summarize a works list for whoever approves it. The caller checks access."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
+from portal.signoffs.dto import RoundView
+from portal.signoffs.requests.models import SignatureRequest, is_for_case
+from portal.signoffs.rounds.frame import has_schedule
+from portal.works.service import SubmissionView, get_latest_submission
+from portal.works.submissions.summary import load_first_titles
+
+_MAX_TITLES: Final = 10
+
+
+def find_signable_list(session: Session, view: RoundView, member_id: str) -> SubmissionView | None:
+    """Return the list that an approval given now would put in the letter, if any."""
+    latest = get_latest_submission(session, view.campaign_id, member_id)
+    return latest if latest and latest.state != "returned" and has_schedule(view.frame) else None
+
+
+@db.cached_query
+def summarize_list(session: Session, submission: SubmissionView) -> dict[str, Any]:
+    """Return the first ``titles``, their total ``count``, and who gave the list and when, as JSON values."""
+    titles, person_id = load_first_titles(session, submission.id, _MAX_TITLES)
+    return {
+        "titles": titles,
+        "count": submission.count,
+        "name": _get_name(session, submission, person_id) if person_id else "—",
+        "by_staff": submission.by_staff,
+        "at": submission.submitted_at.isoformat(),
+    }
+
+
+def _get_name(session: Session, submission: SubmissionView, person_id: str) -> str:
+    """Prefer the name on the company's request, because people who share an address share its account."""
+    person = identity.get_people(session, [person_id])[person_id]
+    query = sa.select(SignatureRequest.name).where(
+        is_for_case(submission.campaign_id),
+        SignatureRequest.member_id == submission.member_id,
+        SignatureRequest.email_key == address_key(person.email),
+    )
+    name = session.scalar(query.order_by(SignatureRequest.id.desc()).limit(1))
+    return person.name if name is None else name or person.email

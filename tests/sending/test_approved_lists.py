@@ -1,0 +1,73 @@
+"""Whoever approves a works list sees it, and only the signer changes it afterwards."""
+
+from datetime import timedelta
+
+import pytest
+import time_machine
+
+from portal import db
+from portal.signoffs import service as signoffs
+from portal.signoffs import tally
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.reopening import reopen_round
+from tests.sending.link_visitor import JANE, Visitor, letter, read_mail, revise
+from tests.sending.review_page import site
+from tests.signoffs.views.browsing import Page
+
+__all__ = ["letter", "site"]  # fixtures
+pytestmark = pytest.mark.integration
+ACME, OMAR = "Acme, Inc.", "omar@acme.example"
+APPROVE = "Record approval and authority to send"
+
+
+def ask_for_list(app, office, view):
+    target = {"round_id": view.id, "member_id": office.members[ACME]}
+    db.run(requests.request_works, office.staff, name="Omar Diaz", email=OMAR, **target)
+    return Visitor(app, OMAR)
+
+
+def test_helper_waits_for_a_revision_and_the_signer_then_sees_the_new_list(app, letter):
+    view = letter.send()
+    omar = ask_for_list(app, letter, view)
+    jane = Visitor(app).start_session().press("Approve and sign", title="Counsel", works_titles="Sun")
+    assert "only its signer can change" in omar.press("Upload your works list").enter_code().text
+    assert "only its signer can change" in omar.follow("View list").text
+    assert omar.open(f"/rounds/{view.id}/works").status == 403
+    assert "Ask a colleague" not in jane.open(f"/rounds/{view.id}/works").text
+    revise(letter)
+    omar.open(omar.link).follow("Replace list").upload()
+    for page in jane.open(jane.link), Visitor(app).sign():
+        assert "Given by Omar Diaz on" in page.text
+        assert "Cloud Station Paper Moon" in page.text
+
+
+def test_list_stays_locked_when_signing_is_reopened(app, letter):
+    view = letter.send(rule="1", pause_at_deadline=True)
+    omar = ask_for_list(app, letter, view).start_session()
+    Visitor(app).sign()
+    db.run(signoffs.close_round, letter.staff, round_id=view.id)
+    db.run(reopen_round, letter.staff, round_id=view.id, deadline=view.deadline + timedelta(days=1))
+    assert omar.open(f"/rounds/{view.id}/works").status == 403
+
+
+@pytest.mark.parametrize("with_list", [None, "y"])
+def test_list_given_after_an_emailed_yes_is_left_out_unless_it_came_with_it(app, site, letter, with_list):
+    view, member_id = letter.send(), letter.members[ACME]
+    staff, path = site.client(letter.staff), f"/rounds/{view.id}/heard/{member_id}"
+    said_at = Page(staff, staff.get(path)).value("at")
+    with time_machine.travel(timedelta(minutes=2)):
+        omar = ask_for_list(app, letter, view).press("Upload your works list").enter_code().upload()
+        form = Page(staff, staff.get(path))
+        assert not form.value("at")
+        fields = {"at": said_at, "pasted": "Yes.", "naming": "public", "listing": "public"}
+        assert not form.press(APPROVE, **fields, with_list="y", submission="stale").value("with_list")
+        page = form.press(APPROVE, **fields, with_list=with_list)
+        email = " ".join(read_mail(JANE)[-1].split())
+        assert all(
+            part in text for part in ("Given by Omar Diaz", "Paper Moon") for text in (form.text, email)
+        )
+        assert ("so it is left out" in page.text) == ("leaves it out" in email) == (not with_list)
+        assert db.fetch(tally.get_latest_answers, view.id)[member_id].works == (2 if with_list else 0)
+        assert omar.open(f"/rounds/{view.id}/works").status == 403
+        Visitor(app).start_session().press("Approve and sign", title="Counsel")
+        assert db.fetch(tally.get_latest_answers, view.id)[member_id].works == 2
