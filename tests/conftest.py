@@ -375,3 +375,9 @@ def make_actor(
 def staff() -> Actor:
     """Return an actor with every staff role."""
     return make_actor(Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
+
+
+@pytest.fixture
+def layout_9(monkeypatch):
+    """Send letters in the last layout that omits staff's exhibits if they mention a secret."""
+    monkeypatch.setattr("portal.core.layouts.CURRENT", 9)

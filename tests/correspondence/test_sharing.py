@@ -349,6 +349,7 @@ def test_rejected_reason_stays_in_its_form(tmp_path, database, make_scenario):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_staff_can_hide_a_revision_note_and_a_bundled_exhibit_with_a_removed_name(
     tmp_path, database, make_scenario
 ):
@@ -403,6 +404,7 @@ def test_api_client_keeps_a_passage_with_a_header(tmp_path, database):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("kind", ["printed", "recipient only", "added later"])
+@pytest.mark.usefixtures("layout_9")
 def test_exhibits_are_hidden_alike_for_unnamed_and_silent_companies(tmp_path, database, kind):
     with small_app(tmp_path, database) as app:
         case = Campaign(app)
@@ -430,6 +432,7 @@ def test_exhibits_are_hidden_alike_for_unnamed_and_silent_companies(tmp_path, da
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_follow_up_restores_the_exhibits_that_no_longer_have_a_secret(tmp_path, database):
     with small_app(tmp_path, database) as app:
         case = Campaign(app)
@@ -450,6 +453,7 @@ def test_follow_up_restores_the_exhibits_that_no_longer_have_a_secret(tmp_path, 
         assert issue_and_list_shown() == ["Film 2", "Film by Company 2, Inc."]
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_sealing_does_not_hide_exhibits_that_staff_shared(tmp_path, database):
     with small_app(tmp_path, database) as app:
         case = Campaign(app)

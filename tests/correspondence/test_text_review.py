@@ -68,6 +68,7 @@ def test_private_answer_is_listed_only_if_another_company_can_read_the_name(data
     assert listed == {other: scenario.member_ids[0], both: None}
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_work_with_a_withheld_title_is_hidden_until_staff_keep_it(case):
     campaign_id = case.scenario.campaign_id
     add_exhibits(case, "Bloom (2019)", "Frost 2", addressee_only=True)
@@ -88,6 +89,7 @@ def test_work_with_a_withheld_title_is_hidden_until_staff_keep_it(case):
     assert list_shown_works(case) == {"Tide 2", "Bloom 2", "Frost 2"}
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_upgrade_hides_missed_exhibits_and_reports_those_that_were_visible(case):
     add_exhibits(case, "Bloom (kept)")
     case.vote()

@@ -210,6 +210,7 @@ def test_title_known_only_from_evidence_is_withheld_from_shared_text_unless_it_i
     assert not is_withheld(case, "Late Bloom")
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_title_known_only_from_evidence_follows_naming_in_other_exhibits(case_without_lists):
     case = case_without_lists
     accept(case, offer(case, work=OFFERED))

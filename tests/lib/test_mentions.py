@@ -85,6 +85,9 @@ def test_passage_includes_both_parties_to_a_lawsuit(sentence):
         ("On Air Ltd", "On Monday we met.", []),
         ("Company of Wolves Ltd", "The Company agrees.", []),
         ("株式会社データ工房", "学習データとデータ収集", []),
+        ("日本霧笛企画株式会社", "日本の著作権法", []),
+        ("日本霧笛企画株式会社", "日本霧笛が署名した。", ["日本霧笛"]),
+        ("Japan Foghorn Ltd", "The law of Japan applies.", []),
         ("中日本映像株式会社", "その中、日本は遅れた。", []),
     ],
 )

@@ -36,6 +36,7 @@ def test_hidden_members_name_without_its_legal_form_blocks_issuing(campaign):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_withheld_title_is_not_published_by_an_exhibit_a_reason_or_a_supplement(campaign):
     campaign.list_works(1, "Starfall Odyssey")
     campaign.add_exhibit("Clip resembling “Starfall Odyssey”")
@@ -58,6 +59,7 @@ def test_withheld_title_is_not_published_by_an_exhibit_a_reason_or_a_supplement(
     assert "Starfall" not in campaign.project()
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_exhibits_do_not_tell_an_unnamed_signatory_from_a_member_that_did_not_sign(campaign):
     for n, title in enumerate(("Harbour Lights", "Starfall Odyssey", "Autumn Song")):
         campaign.list_works(n, title)

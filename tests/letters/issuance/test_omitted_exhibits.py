@@ -35,6 +35,7 @@ def remove_salt(built):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_staff_bundle_describes_the_exhibit_but_a_follow_up_receipt_does_not(case):
     case.vote()
     issue = case.issue()
@@ -48,6 +49,7 @@ def test_staff_bundle_describes_the_exhibit_but_a_follow_up_receipt_does_not(cas
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_older_round_keeps_its_digest_but_its_supplement_hides_the_exhibit(case, monkeypatch):
     build = frame.build_frame
     with monkeypatch.context() as patch:
@@ -82,6 +84,7 @@ def test_salt_is_secret_and_changes_neither_the_review_nor_what_supporters_sign(
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_signers_notice_does_not_quote_an_exhibit_that_is_hidden_from_it(case):
     case.add_exhibit("Company 0 comments on “Bloom”")
     case.vote()

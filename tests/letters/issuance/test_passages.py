@@ -64,6 +64,7 @@ def test_officer_is_asked_about_a_public_signer_in_a_letter_without_names(case, 
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_new_letter_is_checked_and_issued_without_the_frozen_search(case, monkeypatch):
     monkeypatch.setattr(Matcher, "__init__", lambda *_args, **_options: pytest.fail("Frozen search used"))
     case.list_works(0, "Harbour Lights")
@@ -73,6 +74,7 @@ def test_new_letter_is_checked_and_issued_without_the_frozen_search(case, monkey
     assert "Report by" not in str(case.issue().editions[-1].projection)
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_keep_is_logged_and_covers_only_the_chosen_passages(case):
     case.add_sentence("We cite Company 2 here.")
     case.add_exhibit("Report by Company 2")
@@ -85,6 +87,7 @@ def test_keep_is_logged_and_covers_only_the_chosen_passages(case):
     assert "letters:passages:kept" in db.fetch(lambda session: session.scalars(query).all())
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_passage_with_several_secrets_is_one_question(case):
     case.add_sentence("Thank you. We cite Company 1 and Company 2 here.")
     case.add_exhibit("Report by Company 1 and Company 2")
@@ -94,6 +97,7 @@ def test_passage_with_several_secrets_is_one_question(case):
     assert "Report by" in str(case.issue(keep=list_targets(case)).editions[-1].projection)
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_exhibit_is_one_question_that_shows_every_passage(case):
     case.list_works(1, "Bloom")
     case.add_exhibit("Report by Company 2", work="Bloom (2019)", prompt="Draw “Bloom”", product="Bloom mod")
@@ -106,6 +110,7 @@ def test_exhibit_is_one_question_that_shows_every_passage(case):
         assert (passage in omitted, passage in kept) == (False, True)
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_officer_and_signer_are_told_that_an_omission_may_be_noticed(case):
     case.add_exhibit("Report by Company 1")
     case.vote()
@@ -114,6 +119,7 @@ def test_officer_and_signer_are_told_that_an_omission_may_be_noticed(case):
     assert ["may notice the omission" in case.read_as(n) for n in (0, 1)] == [False, True]
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_exhibit_may_repeat_a_title_in_the_text_but_not_name_its_owner(case):
     case.list_works(2, "Bloom")
     case.add_sentence("One example is “Bloom”.")
@@ -127,6 +133,7 @@ def test_exhibit_may_repeat_a_title_in_the_text_but_not_name_its_owner(case):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_follow_up_repeats_an_exhibit_whose_title_the_first_letter_named(case):
     case.list_works(1, "Bloom")
     case.add_sentence("One example is “Bloom”.")
@@ -145,6 +152,7 @@ def test_follow_up_repeats_an_exhibit_whose_title_the_first_letter_named(case):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_follow_up_repeats_a_printed_exhibit_until_it_is_narrowed_or_withdrawn(case):
     titles = ["Report by Company 0", "Report by Company 1", "Survey of Company 1"]
     for title in titles:
@@ -223,6 +231,7 @@ def test_public_signatory_that_misses_a_follow_up_stays_public(case):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_supplement_asks_nothing_about_exhibits_and_leaves_them_visible(case):
     case.add_sentence(SENTENCE)
     case.add_exhibit("Report by Company 2")

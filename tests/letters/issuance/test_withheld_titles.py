@@ -109,6 +109,7 @@ def test_about_signing_shows_a_listed_name_only_to_a_named_signatory(case):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("layout_9")
 def test_officer_is_told_of_an_exhibit_that_loses_the_work_of_a_company_that_did_not_sign(case):
     case.add_exhibit(f"A scene from “{WITHHELD}”")
     draft_follow_up(case)

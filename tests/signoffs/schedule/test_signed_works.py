@@ -124,6 +124,7 @@ def test_removed_work_is_omitted_and_added_work_needs_new_signature(scenario, sc
     assert list(schedule()) == [OLD.title, NEW.title]
 
 
+@pytest.mark.usefixtures("layout_9")
 def test_removed_work_title_is_redacted_from_exhibits(scenario, draft):
     exhibit = db.read(
         lambda session, _act: evidence.load_exhibits(session, scenario.campaign_id), scenario.staff

@@ -62,6 +62,7 @@ class _Audit:
         readers.run_worker(app)
         self.app, self.wishes = app, wishes
         self.companies = inventory.list_companies()
+        self.exhibits = inventory.list_staying_exhibits()
         self.emails = read_emails(app.extensions["rensho-settings"].outbox_dir)
         self.issues = [issue for issue in inventory.list_rows("letter_issue") if issue.sealed_at]
         self.new_issues = [issue for issue in self.issues if _FULL or issue.reserved_at >= since]
@@ -123,7 +124,8 @@ class _Audit:
         )
         text = "|".join(map(extract_text, parts))
         withheld = self._list_withheld(reach, [issue.reserved_at])
-        yield from self._search(source, text, withheld)
+        for part in parts:  # An exhibit excuses nothing in the schedule.
+            yield from self._search(source, extract_text(part), withheld, reach)
         for opened_at, signed_at in self.wishes.countersignatures:
             if signed_at == issue.reserved_at:
                 for term, description in self._list_withheld(reach, [opened_at]).items():
@@ -144,7 +146,7 @@ class _Audit:
                     name for company in self.companies if mail.to in company.emails for name in company.names
                 }
                 withheld = self._list_withheld(reach, [mail.at, *self._list_times(mail.at + _SECOND)], own)
-                yield from self._search(str(mail), mail.extract_text(), withheld)
+                yield from self._search(str(mail), mail.extract_text(), withheld, reach)
 
     def _check_public_pages(self) -> Iterator[str]:
         client = FlaskClient(self.app)
@@ -192,8 +194,18 @@ class _Audit:
                 yield f"Error page: {source} answers {response.status}"
             yield from self._search(source, extract_text(response.data), withheld)
 
-    def _search(self, source: str, text: str, withheld: dict[str, str]) -> Iterator[str]:
-        for passage in self.wishes.kept_passages:
+    def _iter_exhibit_texts(self, text: str, reach: int) -> Iterator[str]:
+        """Yield the description of each of staff's exhibits that *text* shows to an audience that may see it."""
+        for exhibit in self.exhibits:
+            titles = exhibit["title"].values()
+            is_allowed = reach == RECIPIENT or not exhibit.get("addressee_only")
+            if is_allowed and any(normalize_text(title) in text for title in titles):
+                yield from (*titles, *(exhibit["note"] or {}).values())
+                yield from filter(None, map(exhibit.get, ("url", "prompt", "product_version", "work")))
+
+    def _search(self, source: str, text: str, withheld: dict[str, str], reach: int = PUBLIC) -> Iterator[str]:
+        passages = {*self.wishes.kept_passages, *self._iter_exhibit_texts(text, reach)}
+        for passage in sorted(passages, key=len, reverse=True):
             text = text.replace(normalize_text(passage), "|")
         return (f"Withheld: {source} {description}" for term, description in withheld.items() if term in text)
 

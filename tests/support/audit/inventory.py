@@ -71,3 +71,15 @@ def _list_titles(member_id: str) -> frozenset[str]:
     titles = {title for row in rows for title in (row.title, row.title_ja, row.title_en) if title}
     titles |= {offer.texts["work"] for offer in list_rows("exhibit_offer", member_id=member_id)}
     return frozenset(title for title in titles if len(normalize_text(title).encode()) >= _MIN_TITLE_BYTES)
+
+
+def list_staying_exhibits() -> list[dict[str, Any]]:
+    """Return staff's exhibits as sent, in the cases that were first sent in layout 10 or later."""
+    exhibits = []
+    for case in list_rows("campaign"):
+        letters = list_rows("letter", campaign_id=case.id)
+        frames = [row.frame for letter in letters for row in list_rows("round", letter_id=letter.id)]
+        offered = {offer.sha256 for offer in list_rows("exhibit_offer", campaign_id=case.id)}
+        if all(frame.get("layout", 0) >= 10 for frame in frames):
+            exhibits += [one for frame in frames for one in frame["exhibits"] if one["sha256"] not in offered]
+    return exhibits
