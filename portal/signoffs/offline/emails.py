@@ -7,6 +7,7 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns.signing_rounds import list_staying_exhibits
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
@@ -61,6 +62,7 @@ def notify_offline_answer_recorded(
         "heard": dict(heard),
         "naming": signoff.consents.naming.value if signoff.consents else None,
         "is_issuer": signoff.member_id in list_issuer_ids(round_.frame),
+        "exhibits_stay": bool(list_staying_exhibits(session, round_.campaign_id, round_.frame)),
         "printed": format_printed_person(signoff.act),
     }
     if not notify_company(

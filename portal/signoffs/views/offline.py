@@ -9,6 +9,7 @@ from flask import redirect, render_template, request, send_file, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.campaigns.signing_rounds import list_staying_exhibits
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
@@ -260,6 +261,7 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
         prints_signer=view.frame.get("presentation", {}).get("signatories") == "signers"
         or member_id in list_issuer_ids(view.frame),
         pending=[answer for answer in _list_unconfirmed(view) if answer.member_id == member_id],
+        exhibits_stay=bool(db.fetch(list_staying_exhibits, view.campaign_id, view.frame)),
         is_pdf=revision.document.pdf is not None,
         form=form,
         problems=problems,

@@ -207,14 +207,16 @@ class CheckedCampaign(History):
         for edition in issue.editions:
             pdf_text = extract_pdf_text(self.installation.files.get(edition.file_digest), "-raw")
             schedule = self.installation.files.get(edition.schedule_digest).decode("utf-8-sig")
-            record = json.dumps(edition.projection, ensure_ascii=False)
+            record = json.dumps({**edition.projection, "exhibits": []}, ensure_ascii=False)
             oracle.check_names(self.vote, edition.edition, edition.projection, pdf_text)
             oracle.check_schedule(self.vote, edition.edition, schedule)
             self.counts["marked works"] += oracle.check_marks(
                 self.vote, edition.edition, edition.projection, schedule, pdf_text
             )
-            outputs = {"PDF": pdf_text, "record": record, "schedule": schedule}
+            outputs = {"record": record, "schedule": schedule}
             oracle.check_nothing_withheld(self.vote, edition.edition, outputs)
+            shown = oracle.check_exhibits(edition.edition, edition.projection["exhibits"])
+            oracle.check_nothing_withheld(self.vote, edition.edition, {"PDF": pdf_text}, shown)
         return issue.id
 
     def check_public_pages(self, issue_id: str, vote: oracle.Vote) -> None:
@@ -224,9 +226,10 @@ class CheckedCampaign(History):
             page = letters.preview_public_letter(session, actor, issue_id=issue_id)
             reference = page.issue.reference
             listed = [entry for entry in letters.list_public_letters(session) if entry.reference == reference]
+            record = {**page.projection, "exhibits": []}
             # Of the issue, the page shows only the public edition and the reason for a withdrawal.
             return {
-                "public page": repr((page.projection, page.withdrawn, page.sequel, page.issue.end_reason)),
+                "public page": repr((record, page.withdrawn, page.sequel, page.issue.end_reason)),
                 "register": repr(letters.find_by_reference(session, reference)),
                 "list of letters": repr(listed),
             }

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import csv
 import io
+import json
 import unicodedata
 from dataclasses import dataclass, field
 
@@ -82,6 +83,18 @@ def check_nothing_withheld(vote: Vote, edition: str, outputs: dict[str, str], al
         folded = fold(text)
         leaked = [secret for secret in secrets if fold(secret) in folded]
         assert not leaked, f"withheld but in the {description} ({edition} edition): {leaked}"
+
+
+def check_exhibits(edition: str, exhibits) -> set[str]:
+    """Assert that only recipient-only exhibits are left out. Return the names and titles in the others."""
+    for exhibit in exhibits:
+        if edition == "public" and exhibit.get("addressee_only"):
+            assert exhibit.keys() == {"number", "addressee_only"}, "a recipient-only exhibit is public"
+        else:
+            assert "Title not shown" not in str(exhibit["title"]), f"the {edition} edition blanks an exhibit"
+    terms = {term for company in COMPANIES for term in (company.english, company.japanese, *company.titles)}
+    text = fold(json.dumps(exhibits, ensure_ascii=False))
+    return {term for term in terms if fold(term) in text}
 
 
 def check_names(vote: Vote, edition: str, record, pdf_text: str) -> None:

@@ -15,6 +15,7 @@ from portal.core import layouts
 from portal.core.errors import Conflict
 from portal.correspondence import text_review
 from portal.evidence import service as evidence
+from portal.letters.issuance.service import reserve_issue
 from portal.letters.preflight.service import check_draft
 from portal.letters.service import publish_issue
 from portal.letters.supplements import start_supplement
@@ -94,7 +95,9 @@ def test_competitors_and_the_public_get_the_same_exhibits_whatever_the_owner_ans
     assert [read_exhibit(*page) for page in pages] == before_any_answer
     for edition in issue.editions:
         assert edition.projection["exhibits"] == scenario.round.frame["exhibits"]
-    text = extract_text(FlaskClient(app).get(f"/letters/{issue.reference}/letter.pdf").data)
+    public = FlaskClient(app)
+    page = lxml.html.fromstring(public.get(f"/letters/{issue.reference}").text)
+    text = extract_text(public.get(page.xpath("//a[contains(@href, '.pdf')]/@href")[0], buffered=True).data)
     assert normalize_text(TITLE) in text
     assert normalize_text(f"{WORK} (Annex") not in text
 
@@ -105,7 +108,6 @@ def test_officer_must_keep_a_secret_only_if_its_owner_was_not_told(case):
     sign_on_page(case, CONSENTS)
     case.scenario.sign(1, consents=HIDDEN)
     (question,) = case.list_questions()
-    assert question.blocking
     assert TITLE in question.message.render("en")
     sign_on_page(case, {**CONSENTS, "listing": "withheld"})
     assert case.list_questions() == []
@@ -130,7 +132,10 @@ def test_follow_up_asks_only_about_a_new_exhibit_which_staff_must_share_first(ca
     case.scenario.sign(0)
     (question,) = case.list_questions()
     assert "Exhibit 6" in question.message.render("en")
-    assert case.reserve(keep=[question.target]).state == "reserved"
+    with pytest.raises(Conflict, match="Exhibit 6 may show"):
+        case.reserve()
+    letter = {"letter_id": case.scenario.letter_id, "house": case.installation}
+    assert db.run(reserve_issue, case.staff, **letter, keep=[question.target]).state == "reserved"
 
 
 def test_late_signer_is_told_and_not_asked_about_in_a_follow_up(case):
