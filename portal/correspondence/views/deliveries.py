@@ -33,7 +33,7 @@ from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
-from portal.web.unsent_forms import discard_form, load_form, store_form
+from portal.web.unsent_forms import load_form, store_form
 
 
 @bp.app_template_global()
@@ -67,7 +67,7 @@ def send(issue_id: str) -> ResponseReturnValue:
     edition = _choose_edition(issue_id)
     draft = db.read(letter_email.build_draft, act, issue_id=issue_id, house=installation, edition=edition)
     key = f"{issue_id}:{len(draft.earlier)}"  # Once the letter is sent, the next email starts afresh.
-    if request.method == "POST" and "default_note" in request.form:
+    if "default_note" in request.form and request.form.get("seen") == draft.version:
         store_form(key)
     if request.method == "POST" and "keep" in request.args:
         return "", 204
@@ -99,7 +99,6 @@ def send(issue_id: str) -> ResponseReturnValue:
             branding=mail.branding(),
         )
         return page, result.status
-    discard_form(key)
     message = (
         msg("The letter is being sent.")
         if draft.has_mail_server
