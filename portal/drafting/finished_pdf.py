@@ -71,7 +71,15 @@ def list_pdf_notices(cleaned: CleanedPdf) -> list[LazyMessage]:
     )
     is_large = len(cleaned.data) + _APPENDED_BYTES > MAX_ATTACHMENT_BYTES
     notices = ((removed, cleaned.had_signature), (unchecked, scans), (large, is_large))
-    hidden = [msg("Hidden text on page %(n)s: “%(text)s”", n=n, text=text) for n, text in cleaned.hidden_text]
+    hidden = [
+        msg("Hidden text on page %(n)s: “%(text)s”", n=n, text=text)
+        if text
+        else msg(
+            "Hidden text on page %(n)s: a mark covers part of a scan or picture, which remains in the file.",
+            n=n,
+        )
+        for n, text in cleaned.hidden_text
+    ]
     return hidden + [notice for notice, applies in notices if applies]
 
 

@@ -78,6 +78,14 @@ def test_previewed_pdf_is_the_one_that_a_draft_stores(api):
     assert (damaged.status_code, "damaged" in damaged.text) == (422, True)
 
 
+def test_covered_scan_is_accepted_with_confirmation(api, monkeypatch):
+    cleaned = CleanedPdf(b"%PDF", ((),), hidden_text=((1, ""),))
+    monkeypatch.setattr("portal.drafting.imports.reader.clean_pdf", lambda _data: cleaned)
+    body = {"file": upload_pdf(""), "subject": "Fees"}
+    assert [problem["where"] for problem in create(api, **body).json["problems"]] == ["confirm_changes"]
+    assert "a mark covers" in create(api, **body, confirm_changes=True).json["notices"][0]["message"]
+
+
 @pytest.mark.usefixtures("changing_cleaner")
 def test_changed_pdf_is_created_replaced_or_sent_only_with_confirmation(api):
     def confirm(path, **body):

@@ -117,10 +117,11 @@ def test_pdf_without_a_recipient_is_announced_as_a_statement(user):
 
 
 def test_hidden_text_is_quoted_and_needs_confirmation(user, monkeypatch):
-    cleaned = CleanedPdf(b"%PDF", (("Re: Fees", "We pay $412."),), hidden_text=((1, "412"),))
+    cleaned = CleanedPdf(b"%PDF", (("Re: Fees", "We pay $412."),), hidden_text=((1, "412"), (1, "")))
     monkeypatch.setattr(reader, "clean_pdf", lambda _data: cleaned)
     user.start(start="upload", file=as_upload(cleaned.data), addressee="Ministry")
     assert "Hidden text on page 1: “412”" in user.page
+    assert "Hidden text on page 1: a mark covers part of a scan" in user.page
     assert "Readers may see the hidden text" in user.page
     assert user.fields["subject"] == "Fees"
     assert "contains hidden text" in user.submit(422).page

@@ -78,6 +78,18 @@ def clean_document(pdf: Any) -> bytes:
     return output.getvalue()
 
 
+def isolate_marks(pdf: Any) -> bytes:
+    """Return *pdf* with only the annotations that cleaning draws, each page's over one black rectangle.
+
+    A black bitmap would not do, because PDFium blends a mark only with the page's own objects.
+    """
+    paper = b"-20000 -20000 40000 40000 re f"
+    for page in pdf.pages:
+        page.Contents, page.Resources = pdf.make_stream(paper), Dictionary()
+    pdf.Root.StructTreeRoot = Dictionary()
+    return clean_document(pdf)
+
+
 def list_descriptions(pdf: Any) -> list[str]:
     """Return the text that a viewer can show beside the pages: URLs, bookmarks and the tags' descriptions."""
     return [

@@ -15,6 +15,7 @@ from typing import Any, Final
 import pypdfium2 as pdfium
 
 from portal.lib.pdf.uploads import rendering
+from portal.lib.pdf.uploads.covered_print import find_covered_print
 from portal.lib.pdf.uploads.fonts import BundledFonts
 from portal.lib.pdf.uploads.hidden_text import find_hidden_text
 from portal.lib.pdf.uploads.paragraphs import extract_paragraphs, extract_plain_text, select_unprinted
@@ -33,7 +34,8 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
     original = rendering.open_document(data)
     if len(original) > max_pages:
         return {"error": "pages"}
-    with pikepdf.open(io.BytesIO(rendering.draw_fields(original) if original.formenv else data)) as pdf:
+    source = rendering.draw_fields(original) if original.formenv else data
+    with pikepdf.open(io.BytesIO(source)) as pdf:
         if "/Collection" in pdf.Root:
             return {"error": "portfolio"}
         if pdf.Root.get("/NeedsRendering"):
@@ -42,21 +44,24 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
         changed = cleaning.find_undrawn_comments(pdf)
         cleaned = cleaning.clean_document(pdf)
         descriptions = cleaning.list_descriptions(pdf)
-    del pdf  # Closing it does not free the rewritten images.
+    with pikepdf.open(io.BytesIO(source)) as pdf:
+        overlay = rendering.open_document(cleaning.isolate_marks(pdf))
+    del pdf, source  # Closing a document does not free its rewritten images.
     texts, hidden = [], []
     result, paper = rendering.open_document(cleaned), _identify_paper(original)
-    for number, (before, after) in enumerate(zip(original, result, strict=True), 1):
-        with closing(before), closing(after):
+    for number, (before, after, marks) in enumerate(zip(original, result, overlay, strict=True), 1):
+        with closing(before), closing(after), closing(marks):
             if rendering.looks_different(before, after):
                 changed.add(number)
             texts.append(extract_paragraphs(after))
-            if texts[-1] and (passages := find_hidden_text(after)):
-                hidden.append((number, " … ".join(passages)))
+            unseen = find_hidden_text(after) if texts[-1] else []
+            hidden += [(number, quote) for quote in _quote(find_covered_print(before, marks), unseen)]
         if sum(len(text) for page in (*texts, descriptions) for text in page) > max_characters:
             return {"error": "text"}
     first_page = extract_plain_text(result[0])
     original.close()  # Each document has cached a copy of its file by now.
     result.close()
+    overlay.close()
     check_appendable(cleaned)
     return {
         "files": [cleaned],
@@ -68,6 +73,13 @@ def _clean(data: bytes, max_pages: int, max_characters: int) -> dict[str, Any]:
         "paper": paper,
         "first_page": first_page,
     }
+
+
+def _quote(covered: list[str], unseen: list[str]) -> list[str]:
+    """Join a page's hidden passages, which both checks may have found. Print without text stays separate."""
+    passages = covered + [text for text in unseen if not any(text in other for other in covered)]
+    quote = " … ".join(filter(None, passages))
+    return ([quote] if quote else []) + ([""] if "" in covered else [])
 
 
 def _identify_paper(document: pdfium.PdfDocument) -> str:

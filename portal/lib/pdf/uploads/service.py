@@ -59,7 +59,7 @@ class CleanedPdf:
     had_signature: bool = False
     paper: str = ""
     hidden_text: tuple[tuple[int, str], ...] = ()
-    """Page numbers, each with the text that the page contains but does not show."""
+    """Page numbers, each with the text that the page hides. It is empty for a covered scan or picture."""
     first_page: str = ""
     """The first page's text with its line breaks, which separate the parts of an address."""
 
