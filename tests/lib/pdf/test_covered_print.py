@@ -25,7 +25,7 @@ CORRECTION = "1 g 70 766 90 16 re f" + write("No comment")
 COVERS = [
     (Name.FreeText, CORRECTION, "We pay 412"),
     (Name.Widget, "1 g 111 766 30 16 re f" + write("413", 112.3), "412"),
-    (Name.Ink, "14 w 68 773 m 140 773 l S", "We pay 412"),
+    (Name.Ink, "6 w 68 773 m 140 773 l S", "We pay 412"),
     (Name.Ink, zigzag(2.5, 2), "We pay 412"),
 ]
 HARMLESS = [

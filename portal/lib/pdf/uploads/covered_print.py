@@ -62,6 +62,7 @@ def _find_cover(marks: pdfium.PdfPage) -> Any:
 
 def _covers_strokes(cover: Any, image: Any) -> bool:
     """Return True if a covered area has many edges in both directions, as a word does and a line does not."""
+    cover = _threshold(cover.filter(ImageFilter.BoxBlur(2)), 0)  # Restore the rim that averaging removed.
     densities = []
     for step in ((1, 0), (0, 1)):
         edges = _threshold(ImageChops.difference(image, ImageChops.offset(image, *step)), _MIN_CONTRAST)
