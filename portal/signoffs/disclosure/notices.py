@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
-from typing import Final
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -104,12 +104,7 @@ def get_mention_notice(
     """
     if line.is_supporter:
         return MentionNotice()
-    staff_exhibits = [
-        exhibit
-        for exhibit in list_enclosed_exhibits(view.frame)
-        if "salt" not in exhibit
-        and not is_hidden(session, view.campaign_id, list(map_exhibit_texts(exhibit)), line.member_id)
-    ]
+    staff_exhibits = _list_staff_exhibits(session, view, line.member_id)
 
     def search_with(matcher: Matcher) -> tuple[list[Mention], list[Mention]]:
         exhibits = iter_exhibit_mentions(matcher, staff_exhibits)
@@ -151,6 +146,15 @@ def get_mention_notice(
         is_required=_is_singled_out(session, view, line.member_id),
         exhibits_stay=bool(list_staying_exhibits(session, view.campaign_id, view.frame)),
     )
+
+
+def _list_staff_exhibits(session: Session, view: RoundView, member_id: str) -> list[Mapping[str, Any]]:
+    return [
+        exhibit
+        for exhibit in list_enclosed_exhibits(view.frame)
+        if "salt" not in exhibit
+        and not is_hidden(session, view.campaign_id, list(map_exhibit_texts(exhibit)), member_id)
+    ]
 
 
 def _find_in_text(session: Session, view: RoundView, index: TermIndex) -> list[Mention]:
