@@ -30,6 +30,7 @@ from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
 from portal.members import service as members
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers import later_naming, participation
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
@@ -38,7 +39,7 @@ from portal.signoffs.rounds.reopening import reopen_round
 from portal.signoffs.voiding import service as voiding
 from portal.works import service as works
 from tests.letters import list_checks
-from tests.letters.histories import oracle
+from tests.letters.histories import colleagues, oracle
 from tests.letters.histories.base import CheckedCampaign
 from tests.letters.histories.world import ADDRESSEE, COMPANIES, TITLE, build_rows, register_company
 from tests.signoffs.histories.base import publish_texts
@@ -151,6 +152,7 @@ class LetterMachine(CheckedCampaign):
 
     def advance(self) -> None:
         """Take the next step towards a published letter, or start over if the portal blocks it."""
+        self.try_signed_list()
         match self.stage:
             case "none" | "published" | "withdrawn":
                 self.start_letter(HARMLESS)
@@ -208,6 +210,7 @@ class LetterMachine(CheckedCampaign):
             self.vote = oracle.Vote(
                 round_.id, {who for who, user in self.signatories.items() if user.member_id in ids}
             )
+            self.bring_colleagues(round_)
             self.cited = self.cited if self.is_supplement else self.matches
             if self.cited is not None:
                 self.vote.marks = {key for key, by_id in self.cited.items() if by_id or key in self.confirmed}
@@ -297,6 +300,7 @@ class LetterMachine(CheckedCampaign):
             reason="Check it.",
             **scope,
         )
+        self.try_signed_list()
         if self.submit_titles(who, titles) and accept:
             self.attempt(
                 works.accept_submission, self.staff, submission_id=self.get_submission(who).id, **scope
@@ -321,6 +325,38 @@ class LetterMachine(CheckedCampaign):
         if self.stage in UNSEALED and who in self.vote.approvals:
             self.vote.approvals[who].titles &= titles
         return True
+
+    @step(link=WHO, kept=st.sets(st.integers(0, 2), min_size=1))
+    def colleague_edits(self, link: int, kept: set[int]) -> None:
+        """Let a colleague or helper replace a list. The oracle keeps the titles that were signed."""
+        who = self.get_active(min(self.vote.roll) if self.vote else 0)
+        if actors := db.read(colleagues.list_actors, self.actor(self.signatories[who])):
+            self.edit_as(actors[link % len(actors)], who, {COMPANIES[who].titles[number] for number in kept})
+
+    def bring_colleagues(self, round_) -> None:
+        """Send links to the first company's colleagues. Until it signs, they can submit its list."""
+        who = min(self.vote.roll)
+        signatory = self.actor(self.signatories[who])
+        self.require(colleagues.send_links, self.staff, view=round_, member_ids=[signatory.member_id])
+        actor = db.read(colleagues.list_actors, signatory)[-1]
+        assert self.edit_as(actor, who, self.lists[who]), "an unsigned list is locked"
+
+    def try_signed_list(self) -> None:
+        """Try to change the first signatory's list through each link that its colleagues hold."""
+        if self.stage in UNSEALED and self.vote.approvals:
+            who = self.get_approver(0)
+            for actor in db.read(colleagues.list_actors, self.actor(self.signatories[who])):
+                assert not self.edit_as(actor, who, {COMPANIES[who].titles[2]}), "a signed list was changed"
+
+    def edit_as(self, actor, who: int, titles: set[str]) -> bool:
+        scope = self.get_scope(who)
+        self.attempt(participation.reopen_own_list, actor, letter_id=actor.grant.letter_id)
+        accepted = self.attempt(works.replace_rows, actor, rows=build_rows(sorted(titles)), **scope)
+        if accepted:
+            self.require(works.submit_list, actor, consent="public", **scope)
+            self.lists[who] = titles
+        self.counts[f"colleague's edit {'accepted' if accepted else 'rejected'}, {self.stage}"] += 1
+        return bool(accepted)
 
     # --- Published lists ---
 
@@ -501,6 +537,15 @@ class LetterMachine(CheckedCampaign):
             self.record_call(self.require, who, decision="withdraw")
         del self.vote.approvals[who]
 
+    @precondition(lambda self: self.vote and self.vote.approvals)
+    @step(*UNSEALED, which=WHO, naming=st.sampled_from(["addressee", "unnamed"]))
+    def limit_naming(self, which: int, naming: str) -> None:
+        """Make a signatory's name more private. This must work until the letter is numbered."""
+        who = self.get_approver(which)
+        self.require(later_naming.limit_naming, self.signatories[who], round_id=self.vote.id, naming=naming)
+        if self.vote.approvals[who].naming != "unnamed":
+            self.naming[who] = self.vote.approvals[who].naming = naming
+
     @precondition(lambda self: not self.is_supplement)
     @step("open")
     def correct(self) -> None:
@@ -525,6 +570,7 @@ class LetterMachine(CheckedCampaign):
             window=window,
             **scope,
         )
+        self.try_signed_list()
         self.text, self.now = text, self.now + window
         self.vote.approvals = {
             who: approval for who, approval in self.vote.approvals.items() if approval.corrections
