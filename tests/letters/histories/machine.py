@@ -168,6 +168,7 @@ class LetterMachine(CheckedCampaign):
                 self.wanted += 1
                 self.reopen_signing()
             case "carried":
+                self.vote.fix_removals()
                 self.countersign(self.attempt) or self.start_over()
             case "countersigned":
                 arguments = {"letter_id": self.letter_id, "house": self.installation}
@@ -221,6 +222,7 @@ class LetterMachine(CheckedCampaign):
         not_approved = sorted(self.vote.roll - self.vote.approvals.keys())
         to_ask = not_approved[: max(0, self.wanted - len(self.vote.approvals))]
         if not [who for who in to_ask if self.answer(who, "approve", self.usual[who])]:
+            self.vote.fix_removals()
             self.attempt(signoffs.close_round, self.staff, round_id=self.vote.id) or self.start_over()
 
     def start_over(self) -> None:
@@ -323,13 +325,13 @@ class LetterMachine(CheckedCampaign):
             return False
         self.lists[who] = titles
         if self.stage in UNSEALED and who in self.vote.approvals:
-            self.vote.approvals[who].titles &= titles
+            self.vote.approvals[who].titles = titles & self.vote.approvals[who].restorable
         return True
 
-    @step(link=WHO, kept=st.sets(st.integers(0, 2), min_size=1))
-    def colleague_edits(self, link: int, kept: set[int]) -> None:
+    @step(who=st.integers(0, 1), link=WHO, kept=st.sets(st.integers(0, 2), min_size=1))
+    def colleague_edits(self, who: int, link: int, kept: set[int]) -> None:
         """Let a colleague or helper replace a list. The oracle keeps the titles that were signed."""
-        who = self.get_active(min(self.vote.roll) if self.vote else 0)
+        who = self.get_active(who)
         if actors := db.read(colleagues.list_actors, self.actor(self.signatories[who])):
             self.edit_as(actors[link % len(actors)], who, {COMPANIES[who].titles[number] for number in kept})
 
@@ -581,6 +583,7 @@ class LetterMachine(CheckedCampaign):
     def pass_deadline(self) -> None:
         self.now = self.get_round().deadline
         signoffs.close_due_rounds(system_actor(self.now))
+        self.vote.fix_removals()
 
     @precondition(lambda self: not self.is_supplement)
     @step("carried", who=WHO, consents=CONSENTS, kept=st.sets(st.integers(0, 2), min_size=1))
@@ -594,6 +597,8 @@ class LetterMachine(CheckedCampaign):
         deadline = self.now + timedelta(days=14)
         view = self.require(reopen_round, self.staff, round_id=self.vote.id, deadline=deadline)
         self.counts["reopened again"] += view.reopenings > 1
+        for who, approval in self.vote.approvals.items():
+            approval.restorable, approval.titles = approval.signed, self.lists[who] & approval.signed
 
     @step("carried")
     def send_back(self) -> None:

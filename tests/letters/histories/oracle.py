@@ -26,6 +26,9 @@ class Approval:
     corrections: bool
     titles: set[str]
 
+    def __post_init__(self) -> None:
+        self.signed = self.restorable = frozenset(self.titles)
+
 
 @dataclass
 class Vote:
@@ -40,6 +43,11 @@ class Vote:
     approvals: dict[int, Approval] = field(default_factory=dict)
     withdrawn: set[int] = field(default_factory=set)
     marks: set[tuple[int, str]] | None = None
+
+    def fix_removals(self) -> None:
+        """Closing and countersigning make the removals so far final, unless signing is reopened."""
+        for approval in self.approvals.values():
+            approval.restorable = frozenset(approval.titles)
 
     def get_named(self, edition: str) -> set[int]:
         return {who for who, approval in self.approvals.items() if approval.naming in VISIBLE[edition]}
