@@ -46,6 +46,8 @@ class EditionTerms:
     narrowed: TermIndex = _NO_TERMS
     printed: Sequence[Mapping[str, Any]] = ()
     staying: TermIndex = _NO_TERMS
+    blanked: Sequence[Mapping[str, Any]] = ()
+    """The exhibits that an earlier letter omitted."""
 
     def search_exhibit(self, exhibit: Mapping[str, Any], field: str, *, stays: bool = False) -> list[Mention]:
         """Return the mentions in one *field* that the case's letters have not already shown."""
@@ -97,6 +99,7 @@ def load_edition_terms(
         withholding_ids=frozenset(key for term in secret for key in term.owner_ids),
         narrowed=TermIndex(narrowed, shown, own_text),
         printed=[exhibit for earlier in standing for exhibit in _list_printed(earlier, edition)],
+        blanked=[exhibit for earlier in standing for exhibit in _list_blanked(earlier[0], edition)],
         staying=TermIndex(secret - shown if in_exhibits else (), shown, [own_text, earlier_texts]),
     )
 
@@ -126,6 +129,14 @@ def _list_printed(letter: Letter, edition: EditionKind) -> list[Mapping[str, Any
         return []
     omitted = {number for number, _field in find_omitted_fields(full, edition, works)}
     return [exhibit for exhibit in get_edition_exhibits(full, edition) if exhibit["number"] not in omitted]
+
+
+def _list_blanked(full: Mapping[str, Any], edition: EditionKind) -> list[Mapping[str, Any]]:
+    """Return staff's exhibits whose title, rather than only a URL, the record omits from *edition*."""
+    redacted = full.get("redacted", {})
+    numbers = {number for number, field in redacted.get(edition.value, ()) if field == "title"}
+    numbers -= {offer["number"] for offer in redacted.get("offers", ())}
+    return [exhibit for exhibit in full["exhibits"] if exhibit["number"] in numbers]
 
 
 def _iter_shown(letter: Letter, edition: EditionKind) -> Iterator[Term]:

@@ -55,6 +55,7 @@ class PassageReview:
         findings = [*self._check_promises(), *self._check_text()]
         if not uses_frozen_search(self.full):
             findings += [*self._omit_creators(), *self._check_exhibits(), *self._omit_signer_details()]
+            findings += self._repeat_omissions()
         omit_exhibit_urls(self.full, self.works)
         distinct: dict[str, Finding] = {}
         for finding in findings:
@@ -198,8 +199,28 @@ class PassageReview:
             yield (finding := self._ask(mention, number, message))
             if not self._is_kept(finding):
                 for edition in [EditionKind.public] if is_public_only else list(self.terms):
-                    omitted = self.full["redacted"].setdefault(edition.value, [])
-                    omitted.extend([number, field] for field in EXHIBIT_FIELDS)
+                    self._omit_exhibit(number, edition)
+
+    def _repeat_omissions(self) -> Iterator[Finding]:
+        """Omit what an earlier letter did, even without a match now, unless the officer keeps it."""
+        for edition, terms in self.terms.items():
+            asked = {number for number, _mention in self._search_exhibits(edition)} if terms.blanked else ()
+            for exhibit in editions.get_edition_exhibits(self.full, edition):
+                number = exhibit["number"]
+                if exhibit not in terms.blanked or exhibit in terms.printed or number in asked:
+                    continue
+                if [number, "title"] in self.full["redacted"].get(edition.value, ()):
+                    continue
+                message = msg(
+                    "Exhibit %(n)s will be omitted wherever an earlier letter omitted it.", n=number
+                )
+                yield (finding := Finding(PASSAGE, message, target=digest_of([number, "omitted"])))
+                if not self._is_kept(finding):
+                    self._omit_exhibit(number, edition)
+
+    def _omit_exhibit(self, number: int, edition: EditionKind) -> None:
+        omitted = self.full["redacted"].setdefault(edition.value, [])
+        omitted.extend([number, field] for field in EXHIBIT_FIELDS)
 
     def _search_exhibits(self, edition: EditionKind) -> list[tuple[int, Mention]]:
         """Return the exhibit's number and the mention, for the fields that *edition* prints."""

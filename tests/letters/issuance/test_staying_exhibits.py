@@ -15,6 +15,7 @@ from portal.core import layouts
 from portal.core.errors import Conflict
 from portal.correspondence import text_review
 from portal.evidence import service as evidence
+from portal.letters.issuance.edition_terms import EditionTerms
 from portal.letters.issuance.service import reserve_issue
 from portal.letters.preflight.service import check_draft
 from portal.letters.service import publish_issue
@@ -167,7 +168,8 @@ def test_company_whose_answer_is_recorded_is_told(case):
     assert case.list_questions() == []
 
 
-def test_follow_up_in_an_older_case_still_omits_the_exhibit(case, monkeypatch):
+@pytest.mark.parametrize("still_matches", [True, False])
+def test_follow_up_in_an_older_case_still_omits_the_exhibit(case, monkeypatch, still_matches):
     with monkeypatch.context() as patch:
         patch.setattr(layouts, "CURRENT", 9)
         case.vote()
@@ -175,6 +177,8 @@ def test_follow_up_in_an_older_case_still_omits_the_exhibit(case, monkeypatch):
     case.draft_follow_up("Please reply.")
     case.vote()
     assert NOTICE not in case.read_as(1)
+    if not still_matches:  # As when an earlier release took an ordinary word for a name.
+        monkeypatch.setattr(EditionTerms, "search_exhibit", lambda *_args, **_options: [])
     assert WORK not in case.project()
     assert inventory.list_staying_exhibits() == []
 
