@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
@@ -19,6 +20,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns.case_facts import LISTS, OFFERS, TEXTS, TITLES
 from portal.campaigns.choices import list_name_removals, load_choices
 from portal.campaigns.models import Campaign, Participation
+from portal.campaigns.signing_rounds import list_public_exhibits
 from portal.lib.mentions import Mention, Term, TermIndex
 from portal.lib.title_keys import fold
 from portal.members import service as members
@@ -39,13 +41,14 @@ def find_secrets(
     """Return the passages of a string or JSON *value* that may reveal a secret.
 
     *reader_id* is the only company that will read it, if any. A text may repeat the titles and sentences of
-    the letters that were sent for signature or, if it *is_public*, sealed. See also `TermIndex.find` and
-    `list_terms`.
+    the letters that were sent for signature or, if it *is_public*, sealed, and of staff's exhibits in a
+    public edition. See also `TermIndex.find` and `list_terms`.
     """
     secret, public = list_terms(session, campaign_id, is_exhibit=is_exhibit) if value else ((), ())
     if not secret:
         return []
     letters = list_letter_documents(session, campaign_id, sealed_only=is_public)
+    letters += quote_exhibits(list_public_exhibits(session, campaign_id))
     mentions = _build_index(secret, public, json.dumps(letters)).find(value, is_title=is_title)
     if is_public and (removed := list_name_removals(session, campaign_id)):
         # A removed name leaves public texts even where they quote the letter.
@@ -54,6 +57,14 @@ def find_secrets(
         mentions = list(dict.fromkeys([*mentions, *index.find(value)]))
     own_ids = list_company_ids(session, reader_id) if reader_id else ()
     return [mention for mention in mentions if mention.term.owner_ids.isdisjoint(own_ids)]
+
+
+def quote_exhibits(exhibits: Iterable[Mapping[str, Any]]) -> list[Any]:
+    """Return the exhibits' texts as repeatable ones. Each work is quoted, so that it reads as a title."""
+    return [
+        [exhibit["title"], exhibit.get("note"), exhibit.get("prompt"), f"“{exhibit.get('work', '')}”"]
+        for exhibit in exhibits
+    ]
 
 
 def list_letter_documents(session: Session, campaign_id: str, *, sealed_only: bool) -> list[Any]:

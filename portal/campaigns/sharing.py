@@ -66,7 +66,7 @@ def check_texts(
         for mention in find_secrets(
             session, campaign_id, text, reader_id=reader_id, is_public=scope == PUBLIC, is_title=is_title
         )
-        if not (scope and _was_kept(session, campaign_id, scope, mention))
+        if not _was_kept(session, campaign_id, scope, mention)
     ]
 
 
@@ -94,6 +94,9 @@ def require_kept(
         assert act is not None
         subject = _name_decision(campaign_id, scope or fields[str(problem.where)], problem.digest)
         log.append(session, act, _KEPT, subject, {"campaign": campaign_id, "passage": problem.digest})
+        if problem.is_guess and reader_id is None:
+            subject = _name_guess(campaign_id, scope, problem.term)
+            log.append(session, act, _KEPT, subject, {"campaign": campaign_id, "passage": problem.digest})
 
 
 def require_shareable(
@@ -130,9 +133,16 @@ def was_exhibit_text_kept(session: Session, campaign_id: str, text: str) -> bool
     return log.find_entry_position(session, _KEPT, subject) is not None
 
 
-def _was_kept(session: Session, campaign_id: str, scope: str, mention: Mention) -> bool:
-    subject = _name_decision(campaign_id, scope, mention.digest)
-    return log.find_entry_position(session, _KEPT, subject) is not None
+def _was_kept(session: Session, campaign_id: str, scope: str | None, mention: Mention) -> bool:
+    """Return True if staff kept the passage in *scope* or, for a guess, its words for the same readers."""
+    subjects = [_name_decision(campaign_id, scope, mention.digest)] if scope else []
+    if mention.is_guess:
+        subjects.append(_name_guess(campaign_id, scope, mention.words))
+    return any(log.find_entry_position(session, _KEPT, subject) is not None for subject in subjects)
+
+
+def _name_guess(campaign_id: str, scope: str | None, words: str) -> str:
+    return _name_decision(campaign_id, PUBLIC if scope == PUBLIC else "", words)
 
 
 def _name_decision(campaign_id: str, scope: str, digest: str) -> str:

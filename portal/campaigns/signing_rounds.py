@@ -68,7 +68,7 @@ def omits_disputed_works(session: Session, campaign_id: str) -> bool:
 
 def prints_exhibits_as_shown(session: Session, campaign_id: str) -> bool:
     """Return False for a case first sent before layout 10, whose letters omit exhibits that have a secret."""
-    used = (frame.get("layout", layouts.UNRECORDED) for (frame,) in _query_frames(session, campaign_id))
+    used = (row.frame.get("layout", layouts.UNRECORDED) for row in _query_frames(session, campaign_id))
     return bool(min(used, default=layouts.CURRENT) >= 10)
 
 
@@ -80,9 +80,16 @@ def list_staying_exhibits(session: Session, campaign_id: str, frame: Any = None)
     return exhibits if exhibits and prints_exhibits_as_shown(session, campaign_id) else []
 
 
+def list_public_exhibits(session: Session, campaign_id: str) -> list[Any]:
+    """Return the staying exhibits in the public editions of the case's numbered letters."""
+    frames = (row.frame for row in _query_frames(session, campaign_id) if row.frozen_at)
+    exhibits = (one for frame in frames for one in list_staying_exhibits(session, campaign_id, frame))
+    return [exhibit for exhibit in exhibits if not exhibit.get("addressee_only")]
+
+
 @db.prepared_query
 def _query_frames(campaign_id: str) -> sa.Executable:
-    return sa.select(ROUNDS.c.frame).where(
+    return sa.select(ROUNDS.c.frame, ROUNDS.c.frozen_at).where(
         LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
     )
 

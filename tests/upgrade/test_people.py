@@ -1,9 +1,9 @@
 """The signers and colleagues that release 0.6 stored keep their meaning after an upgrade."""
 
 import pytest
-from portal.members.people.signers import get_company_signers
 
 from portal import db
+from portal.members.people.signers import get_company_signers
 from tests.upgrade.client import Browser
 from tests.upgrade.conftest import approve
 

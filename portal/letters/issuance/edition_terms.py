@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns.secrets import list_terms
+from portal.campaigns.secrets import list_terms, quote_exhibits
 from portal.evidence.offers import list_offered_titles
 from portal.letters.record.editions import find_omitted_fields, get_edition_exhibits, get_hidden_content
 from portal.letters.record.redaction import list_member_names
@@ -92,15 +92,18 @@ def load_edition_terms(
     )
     narrowed = _find_narrowed(secret - shown, edition, standing) if standing and in_exhibits else ()
     own_text, *earlier_texts = ([one["subject"], one["sections"]] for one, _works in (letter, *standing))
+    printed = [exhibit for earlier in standing for exhibit in _list_printed(earlier, edition)]
     return EditionTerms(
         names=TermIndex(names, (term for term in shown if not term.is_title)),
         text=TermIndex(names | secret, shown),
         exhibits=TermIndex(set(in_exhibits) - shown, shown, [own_text, earlier_texts]),
         withholding_ids=frozenset(key for term in secret for key in term.owner_ids),
         narrowed=TermIndex(narrowed, shown, own_text),
-        printed=[exhibit for earlier in standing for exhibit in _list_printed(earlier, edition)],
+        printed=printed,
         blanked=[exhibit for earlier in standing for exhibit in _list_blanked(earlier[0], edition)],
-        staying=TermIndex(secret - shown if in_exhibits else (), shown, [own_text, earlier_texts]),
+        staying=TermIndex(
+            secret - shown if in_exhibits else (), shown, [own_text, earlier_texts, quote_exhibits(printed)]
+        ),
     )
 
 

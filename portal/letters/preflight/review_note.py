@@ -9,9 +9,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns.case_facts import TEXTS
-from portal.campaigns.secrets import list_terms
+from portal.campaigns.secrets import list_terms, quote_exhibits
 from portal.campaigns.sharing import is_hidden
-from portal.campaigns.signing_rounds import prints_exhibits_as_shown
+from portal.campaigns.signing_rounds import list_public_exhibits, prints_exhibits_as_shown
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Publication
 from portal.evidence.service import load_exhibits, map_exhibit_texts
@@ -51,7 +51,11 @@ def note_mentions(
         fix = "text" if any(index.find(text) for index in indexes) else "addressee"
         yield Finding("mention", _describe(secrets, members, is_nameless=is_nameless), fix=fix)
     if full["exhibits"] and prints_exhibits_as_shown(session, campaign_id):
-        yield from _check_exhibits(session, campaign_id, indexes if is_nameless else indexes[:1])
+        printed = quote_exhibits(list_public_exhibits(session, campaign_id))
+        unprinted = TermIndex(secret, [*parties, *public], printed)
+        yield from _check_exhibits(
+            session, campaign_id, [unprinted, indexes[1]] if is_nameless else [unprinted]
+        )
 
 
 def _check_exhibits(session: Session, campaign_id: str, indexes: Sequence[TermIndex]) -> Iterator[Finding]:

@@ -11,6 +11,8 @@ from PIL import Image
 from werkzeug.datastructures import MultiDict
 
 from portal import db
+from portal.campaigns import sharing
+from portal.campaigns.secrets import find_secrets
 from portal.core import layouts
 from portal.core.errors import Conflict
 from portal.correspondence import text_review
@@ -42,7 +44,7 @@ NOTICE = "exhibits and their images stay"
 def case(app):
     """Exhibit 5 shows a work of the second company."""
     case = Campaign(app)
-    case.list_works(1, WORK)
+    case.list_works(1, WORK, "Harbour Lanterns", "星の王国")
     Image.new("RGB", (32, 12), "teal").save(image := io.BytesIO(), "PNG")
     case.add_exhibit(TITLE, f"{WORK}.txt", work=WORK, prompt=f"Draw  “{WORK}”", still=image.getvalue())
     return case
@@ -119,7 +121,8 @@ def test_follow_up_asks_only_about_a_new_exhibit_which_staff_must_share_first(ca
     case.open("1")
     sign_on_page(case, HIDDEN)
     case.issue()
-    case.add_exhibit(f"Poster of “{WORK}”", f"{WORK}.txt", work=WORK)
+    assert db.fetch(find_secrets, case.scenario.campaign_id, f"We have blocked “{WORK}”.") == []
+    case.add_exhibit("Poster of “Harbour Lanterns”", f"{WORK}.txt", work=WORK)
     assert db.read(evidence.list_exhibits, case.manager(0), **scope)[-1].number == 5
     case.draft_follow_up("Please reply.")
     with pytest.raises(Conflict, match="Exhibit 6 is hidden"):
@@ -128,7 +131,7 @@ def test_follow_up_asks_only_about_a_new_exhibit_which_staff_must_share_first(ca
     staff = replace(case.staff, kept_passages=frozenset(one.digest for one in item.problems))
     db.run(text_review.set_text_shared, staff, **scope, digest=item.text.digest, is_shared=True)
     findings = db.read(check_draft, staff, letter_id=case.scenario.letter_id, house=case.installation)
-    assert any("The exhibits (5, 6) may mention" in one.message.render("en") for one in findings)
+    assert any("The exhibits (6) may mention" in one.message.render("en") for one in findings)
     case.open("1")
     case.scenario.sign(0)
     (question,) = case.list_questions()
@@ -188,3 +191,18 @@ def test_closing_audit_excuses_a_title_only_with_its_exhibit(case):
     audit, withheld = _Audit(case.app, Wishes(), case.staff.at), {normalize_text(WORK): "lists a work"}
     texts = map(normalize_text, (f"{TITLE} {WORK}", WORK))
     assert [any(audit._search("page", text, withheld)) for text in texts] == [False, True]
+
+
+def test_guess_is_asked_about_once_for_the_same_readers(case):
+    case.open("1")
+    sign_on_page(case, HIDDEN)
+    campaign_id, first, second = case.scenario.campaign_id, "星の王国を守る。", "星の王国を築く。"
+
+    def check(text, scope=None):
+        return db.fetch(sharing.check_texts, campaign_id, {"note": text}, None, scope)
+
+    (guess,) = check(first)
+    staff = replace(case.staff, kept_passages=frozenset({guess.digest}), is_interactive=True)
+    db.run(sharing.require_kept, staff, campaign_id, {"note": first})
+    assert check(second) == []
+    assert len(check(second, sharing.PUBLIC)) == len(check("『星の王国』を守る。")) == 1
