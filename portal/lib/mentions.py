@@ -48,10 +48,15 @@ _ORDINARY_WORDS: Final = frozenset(
         "日本 全国 世界 国際 中央 東京 大阪 京都 関西 関東 九州 北海道 中国 韓国 米国 英国 アジア ジャパン "  # noqa: SIM905
         "少年 少女 動画 映像 映画 音楽 出版 放送 新聞 写真 漫画 文化 教育 情報 技術 総合 共同 現代 第一 "
         "アニメ ゲーム テレビ ラジオ スタジオ デジタル メディア コンテンツ "
+        "プロダクション アトリエ オフィス チーム アニメーション "
+        "studio studios production productions atelier team group editions éditions ediciones verlag "
         "japan japanese tokyo america american british european united national international global".split(),
     )
 )
 """Places and trades with which so many names begin that nobody calls a company by one of them alone."""
+_CALENDAR_WORD: Final = re.compile(
+    "(Jan|Febr)uary|March|April|June|July|August|(Septem|Octo|Novem|Decem)ber|[A-Z][a-z]{2,5}day"
+)
 
 
 @dataclass(frozen=True)
@@ -164,7 +169,11 @@ class TermIndex:
                     public_end = end if _is_mention(public, span, is_title) else public_end
                 elif term and end > term_ends.get(term.text, 0):
                     is_guess = not _is_mention(term, span, is_title)
-                    if not is_guess or (self._guesses and term.is_title and _is_short_title(span)):
+                    if not is_guess or (
+                        self._guesses
+                        and term.is_title
+                        and (_is_short_title(span) or _is_lone_proper_noun(span))
+                    ):
                         term_ends[term.text] = end
                         yield term, span, is_guess
             term = self._leading.get((key, False))
@@ -236,6 +245,15 @@ def _is_short_title(span: _Span) -> bool:
     return is_phrase and not any(re.match(compound, edge) for edge in edges)
 
 
+def _is_lone_proper_noun(span: _Span) -> bool:
+    """Return True for one capitalized word within a sentence, other than a date, place or defined term."""
+    before, words, after = span
+    if not re.fullmatch("[A-Z][a-z]{3,}", words) or _CALENDAR_WORD.fullmatch(words):
+        return False
+    is_within = re.search(r"(\b(?!(the|an?|y?our|this|these|those) )[a-z]+|,) $", before)
+    return bool(is_within) and not re.match(" [A-Z0-9]", after) and fold(words) not in _ORDINARY_WORDS
+
+
 def _is_everyday_name(term: Term, span: _Span, text: str) -> bool:
     """Return True if *span*, which spells the leading words of *term*, is used as a name in *text*."""
     words = span.words
@@ -286,9 +304,15 @@ def _list_forms(term: Term) -> list[str]:
 
 
 def _list_leading_words(term: Term) -> list[str]:
-    """Return each beginning of a name. In a script without spaces, only the text shows where a word ends."""
+    """Return each beginning of a name, and of what follows a first word such as "Studio".
+
+    In a script without spaces, only the text shows where a word ends.
+    """
     tokens = _TOKEN.findall(strip_legal_form(term.text).removeprefix("the "))
-    return [words for words in accumulate(tokens) if not (words.isdigit() or is_legal_form(words))]
+    beginnings = list(accumulate(tokens))
+    starts = [count for count, words in enumerate(beginnings, 1) if fold(words) in _ORDINARY_WORDS]
+    beginnings += accumulate(tokens[starts[-1] :] if starts else ())
+    return [words for words in beginnings if not (words.isdigit() or is_legal_form(words))]
 
 
 def _iter_texts(value: Any) -> Iterator[str]:

@@ -6,10 +6,12 @@ import pytest
 import time_machine
 
 from portal import db
+from portal.evidence.service import add_exhibit
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.reopening import reopen_round
+from portal.web.installation import current_installation
 from tests.sending.link_visitor import JANE, Visitor, letter, read_mail, revise
 from tests.sending.review_page import site
 from tests.signoffs.views.browsing import Page
@@ -71,3 +73,15 @@ def test_list_given_after_an_emailed_yes_is_left_out_unless_it_came_with_it(app,
         assert omar.open(f"/rounds/{view.id}/works").status == 403
         Visitor(app).start_session().press("Approve and sign", title="Counsel")
         assert db.fetch(tally.get_latest_answers, view.id)[member_id].works == 2
+
+
+def test_unnamed_signer_is_shown_the_exhibit_about_a_typed_title(app, letter):
+    with app.app_context():
+        file = {"data": b"clip", "file_name": "clip.txt", "files": current_installation().files}
+    details = {"title": {"en": "Scene from “Paper Lantern Girl”"}, "captured_at": letter.staff.at}
+    db.run(add_exhibit, letter.staff, campaign_id=letter.letter.campaign_id, **details, **file)
+    letter.send()
+    answer = {"title": "Counsel", "naming": "unnamed", "works_titles": "Paper Lantern Girl"}
+    page = Visitor(app).press("Approve and sign", **answer).enter_code("Confirm and sign")
+    assert "An exhibit may mention your company or one of its works." in page.text
+    assert "Thank you" in page.press("Sign with these details").text

@@ -148,9 +148,10 @@ def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) 
 
 
 def _has_unseen_effect(page: SigningPage, form: SignoffForm) -> bool:
-    """Return True if an annex marks one of the works, or the text mentions one that may be withheld."""
+    """Return True if an annex marks one of the works, or the letter mentions one that may be withheld."""
     assert page.own is not None
     consents, mentions = form.get_consents(), page.mentions.in_text
+    mentions += page.mentions.in_exhibits if page.mentions.exhibits_stay else ()
     withholds = {consents["naming"], consents["listing"], *page.own.counts} != {"public"}
     return bool(page.own.marked) or (
         withholds and any(item.kind is not TermKind.company for item in mentions)
