@@ -169,19 +169,22 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
     if letter.supplements:
         is_sent = any(view.leads_to_letter for view in list_letter_rounds(session, letter_id))
         return () if is_sent else list_late_signers(session, act, letter=letter)
-    member_ids = set(requests.list_letter_requests(session, act, letter_id=letter_id))
-    if not member_ids and letter.number > 1:
-        member_ids = _list_continuing_members(session, letter)
-    signers = look_up_signers(session, letter_id, member_ids - list_former_ids(session))
+    entry_ids = {key: key for key in requests.list_letter_requests(session, act, letter_id=letter_id)}
+    if not entry_ids and letter.number > 1:
+        entry_ids = _map_continuing_entries(session, letter)
+    signers = look_up_signers(session, letter_id, [*entry_ids.values()])
     return tuple(
-        replace(signer, company=member.names.get(member.language, ""))
-        for member in members.roll_members(session, sorted(signers))
-        if (signer := signers[member.member_id]).email
+        replace(signer, company=member.names.get(member.language, ""), member_id=member.member_id)
+        for member in members.roll_members(session, sorted(entry_ids.keys() - list_former_ids(session)))
+        if (signer := signers[entry_ids[member.member_id]]).email
     )
 
 
-def _list_continuing_members(session: Session, letter: drafting.LetterView) -> set[str]:
-    """Return the companies of the case's issued letters, except those that said no or have left."""
+def _map_continuing_entries(session: Session, letter: drafting.LetterView) -> dict[str, str]:
+    """Map each company of the case's issued letters to the record, its own or a merged one, that continues.
+
+    Companies that said no or have left are omitted.
+    """
     merged, continuing = map_merged_ids(session), set[str]()
     for letter_id in reversed(drafting.list_active_letter_ids(session, letter.campaign_id)):
         if issue := find_letter_issue(session, letter_id):
@@ -199,7 +202,12 @@ def _list_continuing_members(session: Session, letter: drafting.LetterView) -> s
         line.member_id for line in build_roll(session, letter, include_invited=True, also=survivors)
     }
     continuing &= list_asked_in_case(session, letter.campaign_id)  # The others answer with their accounts.
-    return {merged.get(key, key) for key in continuing} & participants
+    holders = requests.get_case_signers(session, letter.campaign_id)
+    return {
+        merged.get(key, key): key if key in holders else merged.get(key, key)
+        for key in sorted(continuing, key=lambda key: key not in merged)
+        if merged.get(key, key) in participants
+    }
 
 
 def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> tuple[Signer, ...]:
