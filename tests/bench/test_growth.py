@@ -18,9 +18,9 @@ STATEMENT_LIMITS = {
     "status": 43,
     "member home": 45,
     "works": 23,
-    "members": 16,
+    "members": 17,
     "signing page by link": 19,
-    "signing page, signed in": 37,
+    "signing page, signed in": 39,
 }
 """The pages that may run more than 15 statements, and their limits."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 3}

@@ -18,7 +18,7 @@ AT = datetime(2026, 12, 1, tzinfo=UTC)
 )
 def test_control_characters_cannot_inject_calendar_properties(app, character, replacement):
     text = f"Holidays{character}END:VEVENT{character}BEGIN:VEVENT"
-    round_ = SimpleNamespace(id="r", subject={"en": text}, opened_at=AT, deadline=AT)
+    round_ = SimpleNamespace(id="r", subject={"en": text}, opened_at=AT, deadline=AT, reopenings=0)
     extension = SimpleNamespace(earlier=AT, later=AT, at=AT, reason=text)
     with app.test_request_context():
         feed = ical.serialize_calendar([ical.build_round_event(round_, [extension])])

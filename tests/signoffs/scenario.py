@@ -192,7 +192,13 @@ def new_alphabetic_id():
 def make_submission(count=3, number=1, state="submitted"):
     submission_id = new_id()
     return SimpleNamespace(
-        id=submission_id, number=number, digest=digest_of([submission_id, count]), count=count, state=state
+        id=submission_id,
+        number=number,
+        digest=digest_of([submission_id, count]),
+        count=count,
+        state=state,
+        by_staff=False,
+        submitted_at=AT,
     )
 
 

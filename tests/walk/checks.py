@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+from portal.notifications.outbox import WITHDRAWN
 from tests.walk.actors import Step
 from tests.walk.browser import get_text
 from tests.walk.people import Cast, Role
@@ -64,7 +65,8 @@ def check_worker(records: Records) -> Iterator[str]:
     """No background job or email fails."""
     for table in ("job", "message"):
         for error in records.take_new_errors(table):
-            yield f"A {table} failed: {error}"
+            if error != WITHDRAWN:  # A request to countersign is cancelled once it is no longer needed.
+                yield f"A {table} failed: {error}"
 
 
 _EMAIL_CLAIM = re.compile(

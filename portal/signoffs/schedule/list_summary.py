@@ -7,7 +7,6 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal import db
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.signoffs.dto import RoundView
@@ -25,7 +24,6 @@ def find_signable_list(session: Session, view: RoundView, member_id: str) -> Sub
     return latest if latest and latest.state != "returned" and has_schedule(view.frame) else None
 
 
-@db.cached_query
 def summarize_list(session: Session, submission: SubmissionView) -> dict[str, Any]:
     """Return the first ``titles``, their total ``count``, and who gave the list and when, as JSON values."""
     titles, person_id = load_first_titles(session, submission.id, _MAX_TITLES)
