@@ -115,7 +115,7 @@ def record_emailed_yes(journey, secretary, company):
     secretary.take_counts()
     secretary.press(f"Record answer ({company})")
     assert len(secretary.page.locator("main").inner_text().split()) <= 130
-    secretary.fill("Representative’s job title", "Director")
+    secretary.fill("Representative’s job title (optional)", "Director")
     secretary.fill("Paste the email or a call note", "Yes, add us.")
     journey.choose_naming(secretary, company)
     secretary.press("Record approval and authority to send")

@@ -82,7 +82,8 @@ def test_correction_outdates_only_the_signature_that_did_not_allow_it(site):  # 
     amend(scenario)
     answers = read_answers(site.app, scenario, scenario.round)
     assert ["Signed the earlier text" in answer for answer in answers] == [True, False, False]
-    assert db.read(list_earlier_signers, scenario.staff, view=scenario.round) == []
+    (line,) = db.read(list_earlier_signers, scenario.staff, view=scenario.round)
+    assert line.member_id == scenario.member_ids[1]
 
 
 def test_status_reports_other_answers_from_an_earlier_round(site):  # noqa: F811

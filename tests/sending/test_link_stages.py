@@ -104,7 +104,8 @@ def test_draft_link_without_a_code_reveals_neither_list_nor_comments(app, letter
 
 @pytest.mark.integration
 def test_works_delegate_page_hides_company_answer_and_signing(app, letter):
-    jane = go_to_stage(app, letter, "vote")
+    letter.send()
+    jane = Visitor(app).start_session()
     jane.open(jane.link).press("Upload your works list").follow("Ask a colleague to upload the list")
     jane.press("Send request", name="Ren Oda", email="ren@acme.example")
     ren = Visitor(app, "ren@acme.example").press("Upload your works list").enter_code().upload()
