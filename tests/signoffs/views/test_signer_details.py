@@ -60,6 +60,7 @@ def test_follow_up_shows_the_person_to_print_only_after_the_code(site, round_id)
 
 
 def test_number_signed_is_shown_once_identified_without_the_number_asked(site, round_id):
+    site.scenario.submissions.clear()  # A list would show its own number of works.
     site.post(site.member(1), f"/rounds/{round_id}/sign", **SIGN)
     page = open_signed_in(site, round_id)
     assert page.html.xpath("normalize-space(//dt[.='Signed so far']/../dd)") == "1 company"
