@@ -28,7 +28,8 @@ from portal.lib.spreadsheets.table import ReadError, TooManyRowsError
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.schema import TableField, TableSchema
-from portal.members.registry.columns import READING_HEADINGS
+from portal.members.registry.columns import READING_HEADINGS, STATUS_FIELD
+from portal.sending.signer_statuses import SignersMatcher, skip_lapsed_rows
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS
 
 MAX_SIGNERS: Final = 2_000
@@ -58,11 +59,13 @@ SIGNERS_SCHEMA: Final = TableSchema(
         *(detail.column for detail in SIGNER_DETAILS.values()),
         *(column for column in TITLE_FIELDS if column.key not in SIGNER_DETAILS),
         LANGUAGE_FIELD,
+        STATUS_FIELD,
     ),
     required=(("company",), ("email",)),
     max_rows=MAX_SIGNERS,
     max_bytes=4 << 20,
     default_order=("company", "name", "email"),
+    matcher=SignersMatcher,
 )
 
 
@@ -116,7 +119,7 @@ def read_signer_table(
 
     Without a header row, the company comes before the name, the address may be anywhere, and a company's name
     may contain commas. Several addresses in a row are an error, unless the caller *has_preview* to show
-    which one was chosen.
+    which one was chosen. Statuses too are applied only with a preview.
     """
     if isinstance(source, str) and not source.strip(" \t\r\n,;\u3000"):
         return ParsedSigners()
@@ -127,7 +130,8 @@ def read_signer_table(
         table = read_contacts(source, SIGNERS_SCHEMA, choices)
     except TooManyRowsError as cause:
         raise ReadError(TOO_MANY_SIGNERS) from cause
-    table = _choose_addresses(table) if has_preview else table
+    if has_preview:
+        table = _choose_addresses(skip_lapsed_rows(table, choices.answers if choices else {}))
     rows = tuple(_iter_signers(table.rows or table.partial_rows))
     has_header = table.report.header_row >= 0
     if problems := table.problems or _check_names(rows, table.report):

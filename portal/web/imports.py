@@ -18,6 +18,7 @@ from portal.lib.spreadsheets.encodings import ENCODING_LABELS
 from portal.lib.spreadsheets.table import ReadOptions
 from portal.lib.spreadsheets.workbook_reader import SHEET_SEPARATOR
 from portal.lib.tables.choices import ImportChoices, Question
+from portal.lib.tables.column_question import pop_answered_columns
 from portal.lib.tables.report import ImportReport, SkippedRow
 from portal.lib.tables.schema import TableSchema
 from portal.lib.tables.serialization import choices_from_json, choices_to_json
@@ -153,9 +154,10 @@ def read_import_choices(
     for index, key in enumerate(previewed.answers):
         if (answer := form.get(f"answer-{index}")) is not None:
             answers[key] = answer
+    answered = pop_answered_columns(answers, previewed.columns or {})
     answers = {key: answer for key, answer in answers.items() if answer}
     choices = replace(choices, saved_columns=saved_columns or {}, answers=answers, is_interactive=True)
-    if SETTINGS_FIELD in form and UPDATE_FIELD not in form and not _differs(form, previewed):
+    if SETTINGS_FIELD in form and UPDATE_FIELD not in form and not (answered or _differs(form, previewed)):
         return choices  # Untouched controls must not turn detected columns into the user's own choices.
 
     changes = {
@@ -171,10 +173,12 @@ def read_import_choices(
     file = replace(choices.file, sheet=previewed.file.sheet)
     if form.get("head") in _HEADER_ROWS and int(form["head"]) != previewed.header_row:
         return replace(choices, file=file, header_row=int(form["head"]), columns=None)
-    if previewed.columns and any(f"column-{position}" in form for position in previewed.columns):
-        columns = _parse_columns(form, schema, previewed.columns)
-        return replace(choices, file=file, header_row=previewed.header_row, columns=columns)
-    return choices
+    columns = previewed.columns or {}
+    if any(f"column-{position}" in form for position in columns):
+        columns = _parse_columns(form, schema, columns)
+    elif not answered:
+        return choices
+    return replace(choices, file=file, header_row=previewed.header_row, columns={**columns, **answered})
 
 
 def has_changed_settings(form: Mapping[str, str], schema: TableSchema) -> bool:

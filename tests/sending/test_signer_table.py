@@ -130,3 +130,21 @@ def test_longest_list_is_paged_with_errors_first_and_saved_in_its_own_order(user
     user.send(remove_row="0").send(303)
     saved = user.saved
     assert (len(saved), saved[98].name, saved[-2].email) == (MAX_SIGNERS, "Gen Ito", "bo@last.example")
+
+
+def test_lapsed_member_is_skipped_until_included(user):
+    user.send(lines=f"Company; Name; Email; Status\n{ACME}; Lapsed\n{YUHI}; Active")
+    assert "The status is “Lapsed”" in user.page
+    assert user.column("company") == ["Yuhi Ltd"]
+    user.submit(200, **{"answer-0": "include"}).send(303)
+    assert len(user.saved) == 2
+
+
+def test_company_column_is_asked_for_and_saved_for_same_headings(user):
+    text = "Region,Label,Name,Email\nNorth,Jay Studio,Hal Moss,hal@jay.example"
+    assert "Which column has the company names?" in user.send(422, lines=text).page
+    assert user.submit(200, **{"answer-0": "1"}).column("company") == ["Jay Studio"]
+    user.reopen()
+    assert user.send(file=upload(text)).column("company") == ["Jay Studio"]
+    user.reopen()
+    assert "Which column" in user.send(422, lines=text.replace("Region", "Area")).page

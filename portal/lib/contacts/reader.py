@@ -26,9 +26,11 @@ from portal.lib.contacts.splitter import format_rows, split_lines
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table, TooManyRowsError
 from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.column_question import ask_for_company
 from portal.lib.tables.mapping import sample_values
 from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import ImportReport
+from portal.lib.tables.saved_choices import select_saved_columns
 from portal.lib.tables.schema import TableSchema
 
 _MAX_COLUMNS: Final = 256
@@ -60,14 +62,19 @@ def count_failures(report: ImportReport, failed: int) -> ImportReport:
 
 def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoices | None) -> ContactTable:
     """Read a file or pasted text. The schema's default order starts with the company. Raises `ReadError`."""
-    choices, schema = choices or ImportChoices(), replace(schema, matcher=ContactMatcher)
+    if not (schema.matcher and issubclass(schema.matcher, ContactMatcher)):
+        schema = replace(schema, matcher=ContactMatcher)
+    choices = choices or ImportChoices()
     table, by_comma = _open(source, schema, choices)
+    choices = select_saved_columns(table, schema, choices)
     # The user's columns refer to the repaired rows, so they must not influence the repair.
     detected = map_table(table, schema, replace(choices, columns=None)).layout
     has_header = detected.header_row >= 0 and (choices.header_row is not None or _is_header(detected, schema))
     notices: list[Notice] = []
     if has_header:
-        rows, fields = _repair_below_header(table.grid, by_comma, detected, schema, notices)
+        rows, fields = _repair_below_header(
+            table.grid, by_comma, detected, schema, notices, can_ask=choices.is_interactive
+        )
         if choices.columns is not None:
             notices.clear()
         elif fields != list(detected.fields[: len(fields)]):
@@ -91,7 +98,9 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
     columns = tuple(column[:-1] for column in zip_longest(*rows, [""] * width, fillvalue=""))
     grid = replace(table.grid, columns=columns, lengths=())
     mapped = map_table(replace(table, grid=grid), schema, choices)
-    report = mapped.build_report(failed=0, notices=notices)
+    report = mapped.build_report(
+        failed=0, notices=notices, questions=ask_for_company(mapped, schema.default_order[0], choices)
+    )
     if isinstance(source, str):
         report = replace(report, file=ReadOptions())
     numbered_rows = list(zip(grid.lines, rows, strict=True))
@@ -191,11 +200,17 @@ def _check_commas(grid: Grid, repaired: Sequence[Sequence[str]]) -> list[Notice]
 
 
 def _repair_below_header(
-    grid: Grid, by_comma: frozenset[int], detected: ImportReport, schema: TableSchema, notices: list[Notice]
+    grid: Grid,
+    by_comma: frozenset[int],
+    detected: ImportReport,
+    schema: TableSchema,
+    notices: list[Notice],
+    *,
+    can_ask: bool,
 ) -> tuple[list[Sequence[str]], list[str | None]]:
     """Return all rows, and the field of each column that the header covers."""
     rows, start = _get_rows(grid), detected.header_row + 1
-    fields = _complete_fields(detected, rows[start:], schema, notices)
+    fields = _complete_fields(detected, rows[start:], schema, notices, can_ask=can_ask)
     fields += [None] * (len(rows[start - 1]) - len(fields))
     skipped = {row.line for row in detected.skipped} - grid.hidden - grid.struck
     for index in range(start, len(rows)):
@@ -211,7 +226,12 @@ def _repair_below_header(
 
 
 def _complete_fields(
-    report: ImportReport, rows: Sequence[Sequence[str]], schema: TableSchema, notices: list[Notice]
+    report: ImportReport,
+    rows: Sequence[Sequence[str]],
+    schema: TableSchema,
+    notices: list[Notice],
+    *,
+    can_ask: bool,
 ) -> list[str | None]:
     """Return the header's fields, adding an omitted end of the default order and a guess at the company."""
     heading_width = max(
@@ -221,7 +241,10 @@ def _complete_fields(
     fields = list(report.fields[: max(heading_width, mapped_width)])
     order = schema.default_order
     company_keys = next(group for group in schema.required if order[0] in group)
-    if set(company_keys).isdisjoint(fields) and (column := _guess_company(report, fields, rows)) is not None:
+    if (
+        set(company_keys).isdisjoint(fields)
+        and (column := _guess_company(report, fields, rows, can_ask=can_ask)) is not None
+    ):
         fields[column] = order[0]
         message = msg(
             "The column “%(heading)s” appears to contain company names. Check the column mapping.",
@@ -234,14 +257,19 @@ def _complete_fields(
 
 
 def _guess_company(
-    report: ImportReport, fields: Sequence[str | None], rows: Sequence[Sequence[str]]
+    report: ImportReport, fields: Sequence[str | None], rows: Sequence[Sequence[str]], *, can_ask: bool
 ) -> int | None:
-    """Return the unused text column that has the most legal forms, or the first if none has any."""
+    """Return the unused text column that has the most legal forms, or the first if none has any.
+
+    If a page *can_ask* instead, at least half of the values must have one.
+    """
     legal_forms = {}
     for position, key in enumerate(fields):
         values = sample_values([row[position][:200] for row in rows if position < len(row)])
         has_text = any(not has_address(text) and not _NUMBER_OR_TIME.fullmatch(text) for text in values)
         count = sum(map(has_legal_form, values))
+        if can_ask and 2 * count < len(values):
+            continue
         if key is None and has_text and (count or not find_field(report.headings[position][:200], "")):
             legal_forms[position] = count
     return max(legal_forms, key=legal_forms.__getitem__, default=None)

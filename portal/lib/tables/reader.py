@@ -20,6 +20,7 @@ from portal.lib.tables.headings import HeadingMatcher, normalize_header
 from portal.lib.tables.mapping import ColumnMap, map_by_position, map_columns, sample_values
 from portal.lib.tables.report import CellIssue, ImportReport
 from portal.lib.tables.row_selection import RowSelection
+from portal.lib.tables.saved_choices import find_saved_columns
 from portal.lib.tables.schema import TableSchema
 
 __all__ = ["MappedTable", "ReadError", "map_table", "open_source", "read_table"]
@@ -114,7 +115,9 @@ def open_source(source: bytes | str, schema: TableSchema, choices: ImportChoices
             )
         )
     table = _open(source, choices.file, schema.max_rows)
-    matcher = (schema.matcher or HeadingMatcher)(schema, choices.saved_columns)
+    tops = [row for sheet in table.summaries for row in sheet.top]
+    saved = {**choices.saved_columns, **find_saved_columns(choices.saved_columns, tops)}
+    matcher = (schema.matcher or HeadingMatcher)(schema, saved)
     if not choices.file.sheet and (sheet := choose_sheet(matcher, table)) != table.how.sheet:
         return _open(source, replace(choices.file, sheet=sheet), schema.max_rows)
     if not choices.file.separator and (separator := _find_better_separator(matcher, table)):
@@ -307,6 +310,8 @@ def _find_runs(blocks: Sequence[Block], selection: RowSelection) -> list[tuple[B
 def _slice_field(matcher: HeadingMatcher, grid: Grid, block: Block, key: str, rows: slice) -> Sequence[str]:
     positions = [position for position, field in enumerate(block.fields) if field == key]
     columns: list[Sequence[str]] = [grid.columns[position][rows] for position in positions]
+    if len(columns) > 1 and (combine := matcher.fields[key].combine):
+        return [combine(cells) for cells in zip(*columns, strict=True)]
     if len(columns) > 1:
         headings = get_row(grid, block.header)
         columns = matcher.merge_columns([headings[position] for position in positions], columns)

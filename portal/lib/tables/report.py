@@ -59,6 +59,11 @@ class ImportReport:
     """The sheets that have the same headings as the one that was read, including that one."""
 
     @property
+    def header_cells(self) -> tuple[str, ...]:
+        """The header row as it is in the file, without the upper half that ``headings`` may include."""
+        return self.top[self.header_row] if 0 <= self.header_row < len(self.top) else ()
+
+    @property
     def reported_skips(self) -> tuple[SkippedRow, ...]:
         """The skipped rows that are reported to users: all but the header, which was read."""
         return tuple(row for row in self.skipped if row.reason != HEADER_ROW)

@@ -32,6 +32,8 @@ class TableField:
     guess: bool = False
     repeats: bool = False
     confirm_guess: bool = False
+    combine: Callable[[Sequence[str]], str] | None = None
+    """Reduces a row's cells of a field that repeats to one value, instead of joining them."""
 
 
 @dataclass(frozen=True)

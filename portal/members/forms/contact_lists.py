@@ -169,7 +169,7 @@ def _save_changed_columns(
     }
 
     def save(session: Session, _act: Actor) -> None:
-        members.save_columns(session, schema.name, changed)
+        members.save_columns(session, schema.name, changed, after.header_cells)
 
     if changed:
         db.run(save, current_actor())

@@ -10,7 +10,7 @@ from portal.core.i18n.messages import msg
 from portal.lib.contacts.fields import LANGUAGE_FIELD, NAME_FIELDS, TITLE_FIELDS
 from portal.lib.tables.schema import TableField, TableSchema
 from portal.members.registry import cells
-from portal.members.registry.marks import MembersMatcher
+from portal.members.registry.marks import MembersMatcher, choose_status
 
 MAX_ROWS: Final = 10_000
 MAX_BYTES: Final = 4 << 20
@@ -98,6 +98,12 @@ LATER_CODE_HEADINGS: Final = frozenset({*_MEMBER_NUMBER_HEADINGS, "account no"})
 """The headings for a code that version 0.5 ignored."""
 
 # fmt: off
+STATUS_FIELD: Final = TableField(
+    "status", msg("Membership status"),
+    ("membership status", "member status", "status", "会員ステータス", "会員状態", "会員状況", "在籍状況",
+     "ステータス", "状態"),
+    repeats=True, combine=choose_status,
+)
 _FIELDS: Final = (
     TableField(
         "slug", msg("Code"),
@@ -180,11 +186,7 @@ _FIELDS: Final = (
         ("legal_name", "name in original script", "現地語名", "現地語の名称", "原語名",
          "legal name in another script", "その他の言語の正式名称", "その他の文字による正式名称"),
     ),
-    TableField(
-        "status", msg("Membership status"),
-        ("membership status", "member status", "status", "会員ステータス", "会員状態", "会員状況", "在籍状況",
-         "ステータス", "状態"),
-    ),
+    STATUS_FIELD,
     TableField(
         "contact_mark", msg("Signs or is copied"), ("signs or is copied", "contact type", "署名者・CCの別"),
         repeats=True,

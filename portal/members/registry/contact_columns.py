@@ -43,7 +43,13 @@ def find_contacts(data: bytes | str, source: Table, choices: ImportChoices) -> C
     if positions == [3] and any(map(str.isalpha, "".join(columns[0]))):
         schema = replace(schema, default_order=("company", "name", "title", "email"))
     file = replace(choices.file, sheet=source.how.sheet)
-    return read_contacts(data, schema, ImportChoices(file, choices.header_row, answers=choices.answers))
+    return read_contacts(
+        data,
+        schema,
+        ImportChoices(
+            file, choices.header_row, answers=choices.answers, is_interactive=choices.is_interactive
+        ),
+    )
 
 
 def _is_export_header(row: Sequence[str]) -> bool:

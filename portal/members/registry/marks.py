@@ -36,6 +36,11 @@ _ENDED: Final = re.compile(
     r"|退会|休会|除名|脱退|非会員"
 )
 _NOT_CURRENT: Final = re.compile(r"(?i)\b(left|not|prospect\w*|applicant|archived|deceased|withdrawn)\b")
+_STATUS_HEADING: Final = re.compile(
+    r"(?i)(member(ship)?|company|account|contact|person|rep|user)?.?status(.?(detail|reason))?"
+    r"|(会員|担当者|在籍)(ステータス|状態|状況|区分)"
+)
+_ACTIVE_HEADING: Final = re.compile(r"(?i)(is.?)?(active|current)(.?member)?\??|在籍|有効")
 _COPIED_COLUMN: Final = re.compile(r"copied_(\d+)_(email|name|title|language)")
 _COPIED_PARTS: Final = ("email", "name", "title", "language")
 """Each line of a merged cell of the field ``copied`` has these parts, separated by tabs."""
@@ -53,6 +58,30 @@ def looks_current(status: str) -> bool:
     return not (
         _ENDED.search(status) or _NOT_CURRENT.search(status) or (status != "-" and _NO.fullmatch(status))
     )
+
+
+def choose_status(statuses: Sequence[str]) -> str:
+    """Return the first of a row's statuses, such as the company's and the person's, that is not current."""
+    return min(filter(None, map(str.strip, statuses)), key=looks_current, default="")
+
+
+def match_statuses(
+    matcher: HeadingMatcher,
+    headings: Sequence[str],
+    samples: Sequence[Sequence[str]],
+    columns: list[list[HeadingMatch]],
+) -> list[list[HeadingMatch]]:
+    """Add the columns whose values are statuses to the matches. A second one needs a fitting heading too."""
+    known = [{one.key for one in matches if one.exactness < Exactness.partial} for matches in columns]
+    has_status = any("status" in keys and values for keys, values in zip(known, samples, strict=True))
+    for position, (heading, values) in enumerate(zip(headings, samples, strict=True)):
+        if known[position] or not values or matcher.is_ignored(heading):
+            continue
+        is_flag = _ACTIVE_HEADING.fullmatch(heading) and any(map(_NO.fullmatch, values))
+        may_be_status = not has_status or _STATUS_HEADING.fullmatch(heading)
+        if is_flag or (may_be_status and any(map(_ENDED.fullmatch, values))):
+            columns[position], has_status = [HeadingMatch(Exactness.exact, 99, "status")], True
+    return columns
 
 
 class MembersMatcher(HeadingMatcher):
@@ -83,7 +112,7 @@ class MembersMatcher(HeadingMatcher):
                 columns[position] = [match for match in matches if not _is_ruled_out(match, values)]
             elif any(samples) and heading not in self.fields:  # A field's own key can clear its values.
                 columns[position] = []
-        return columns
+        return match_statuses(self, headings, samples, columns)
 
     def merge_columns(self, headings: Sequence[str], columns: list[Sequence[str]]) -> list[Sequence[str]]:
         """Join the columns of each copied colleague, and replace "Yes" with its column's heading."""
@@ -111,7 +140,7 @@ def _detect_field(heading: str, values: Sequence[str], matches: Sequence[Heading
         return None
     if 2 * sum(read_mark(text) in {Mark.signer, Mark.main, Mark.copied} for text in values) >= len(values):
         return "contact_mark"
-    return "status" if any(map(_ENDED.fullmatch, values)) else None
+    return None
 
 
 def _is_ruled_out(match: HeadingMatch, values: Sequence[str]) -> bool:

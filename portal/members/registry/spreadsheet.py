@@ -18,10 +18,12 @@ from portal.lib.contacts.fields import COMPANY_HEADINGS
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.table import ReadError, Table
 from portal.lib.tables.choices import ImportChoices, Question
+from portal.lib.tables.column_question import ask_for_company
 from portal.lib.tables.headings import normalize_header
 from portal.lib.tables.mapping import sample_values
 from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import CellIssue, ImportReport, SkippedRow
+from portal.lib.tables.saved_choices import select_saved_columns
 from portal.lib.tables.values.text import is_ditto, is_error_value, is_placeholder
 from portal.members.registry import cells
 from portal.members.registry.code_column import CodeChooser
@@ -89,8 +91,11 @@ def read_members_csv(
             message = msg(
                 "No companies were found. Put each person on a line that starts with their company."
             )
+        if questions := ask_for_company(table, "name_en", choices):
+            message = msg("No column of member names was found. Select the column that has them.")
         parsed = ParsedMembersFile(
-            problems=(FieldError("line 1", message),), report=table.build_report(failed=len(table.lines))
+            problems=(FieldError("line 1", message),),
+            report=table.build_report(failed=len(table.lines), questions=questions),
         )
     else:
         parsed = _parse_rows(table, choices.answers)
@@ -237,6 +242,7 @@ def read_members_table(
 ) -> MappedTable:
     """Open a members table and map its columns, unless the user has mapped them. Raises `ReadError`."""
     source = open_source(data, MEMBERS_SCHEMA, choices)
+    choices = select_saved_columns(source, MEMBERS_SCHEMA, choices)
     if person_first := _map_person_first(source, choices):
         return person_first
     contacts = find_contacts(data, source, choices)
@@ -246,6 +252,7 @@ def read_members_table(
     has_columns = isinstance(data, bytes) and len(source.grid.columns) > 1
     if contacts and contacts.repaired and not (has_columns and _has_header(source, choices)):
         source, choices = contacts.repaired, replace(choices, header_row=contacts.report.header_row)
+        choices = select_saved_columns(source, MEMBERS_SCHEMA, choices)
     table = map_table(source, MEMBERS_SCHEMA, choices)
     if choices.columns is not None:
         return table

@@ -5,15 +5,12 @@ from __future__ import annotations
 import io
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Final
 
-from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.spreadsheets.reader import Grid, ReadOptions, open_table
+from portal.lib.tables.saved_choices import ERROR_COLUMN_HEADER
 from portal.works.formats.spreadsheet import MAX_ROWS, RowProblem
 from portal.works.formats.spreadsheet_export import write_safe_csv
-
-ERROR_COLUMN_HEADER: Final = msg("Problems to fix")
 
 
 @dataclass(frozen=True)

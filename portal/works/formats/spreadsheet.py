@@ -29,6 +29,7 @@ from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.headings import Exactness, HeadingMatcher
 from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import ImportReport
+from portal.lib.tables.saved_choices import select_saved_columns
 from portal.lib.tables.values.text import is_negation
 from portal.works.fields.cell_parsers import parse_listing
 from portal.works.fields.cell_text import CellError
@@ -232,6 +233,7 @@ def read_works_file(
     wanted = wanted or WorksImportOptions()
     choices = wanted.as_choices()
     source = open_source(data, WORKS_SCHEMA, choices)
+    choices = select_saved_columns(source, WORKS_SCHEMA, choices)
     table = map_table(source, WORKS_SCHEMA, choices)
     mapping, total = ColumnMapping.from_report(table.layout), len(table.lines)
     if not total and table.layout.total <= mapping.row + 1:

@@ -27,6 +27,7 @@ from portal.core.i18n.messages import message_from_json, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.lib.tables.report import ImportReport
+from portal.lib.tables.saved_choices import build_saved_key
 from portal.lib.tables.serialization import (
     choices_from_json,
     choices_to_json,
@@ -35,7 +36,7 @@ from portal.lib.tables.serialization import (
 )
 from portal.works import remarks
 from portal.works.dto import UploadPreview, UploadView
-from portal.works.fields.columns import TITLE_FIELDS, ColumnMapping, WorkField, normalize_header
+from portal.works.fields.columns import TITLE_FIELDS, ColumnMapping, WorkField
 from portal.works.fields.validation import WorkColumns
 from portal.works.formats.spreadsheet import (
     ReadOptions,
@@ -240,19 +241,24 @@ def get_upload_file(
 
 
 def get_column_choices(session: Session, act: Actor, *, member_id: str) -> Mapping[str, WorkField | None]:
-    """Return the member's saved column choices, keyed by `normalize_header` name."""
+    """Return the member's saved column choices, keyed by `build_saved_key`."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     rows = session.scalars(sa.select(MemberColumn).where(MemberColumn.member_id == member_id))
     return {row.name: WorkField(row.holds) if row.holds else None for row in rows}
 
 
 def save_column_choices(
-    session: Session, act: Actor, *, member_id: str, said: Mapping[str, WorkField | None]
+    session: Session,
+    act: Actor,
+    *,
+    member_id: str,
+    said: Mapping[str, WorkField | None],
+    header: Sequence[str] = (),
 ) -> None:
-    """Save the member's column choices, keyed by header, for its next file."""
+    """Save the member's column choices, keyed by heading, for its files with this *header* row."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     for name, column in said.items():
-        if 0 < len(key := normalize_header(name)) <= 200:
+        if 0 < len(key := build_saved_key(name, header)) <= 200:
             session.merge(MemberColumn(member_id=member_id, name=key, holds=column.value if column else None))
     session.flush()
 

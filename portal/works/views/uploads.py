@@ -17,6 +17,7 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.lib.tables.saved_choices import build_saved_key
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.imports import (
@@ -31,7 +32,7 @@ from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect, flash_message, make_download_response
 from portal.works import service, tasks
 from portal.works.dto import UploadPreview
-from portal.works.fields.columns import WorkField, normalize_header
+from portal.works.fields.columns import WorkField
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.fields.work import WorkListing
 from portal.works.formats import error_report, spreadsheet
@@ -186,18 +187,30 @@ def read_again(campaign_id: str) -> ResponseReturnValue:
         heading: WorkField(key) if key else None
         for heading, key in get_chosen_columns(upload_preview.report, choices).items()
     }
-    return _reread_upload(act, campaign_id, WorksImportOptions.from_choices(choices), column_choices)
+    return _reread_upload(
+        act,
+        campaign_id,
+        WorksImportOptions.from_choices(choices),
+        column_choices,
+        upload_preview.report.header_cells,
+    )
 
 
 def _reread_upload(
-    act: Actor, campaign_id: str, options: WorksImportOptions, column_choices: Mapping[str, WorkField | None]
+    act: Actor,
+    campaign_id: str,
+    options: WorksImportOptions,
+    column_choices: Mapping[str, WorkField | None],
+    header: tuple[str, ...],
 ) -> ResponseReturnValue:
     """Read the file again. Save the column choices in the same transaction as the upload or task."""
     scope = member_scope(act, campaign_id)
     upload, data = db.read(service.get_upload_file, act, **scope)
 
     def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **kwargs: Any) -> Any:
-        service.save_column_choices(session, act, member_id=scope["member_id"], said=column_choices)
+        service.save_column_choices(
+            session, act, member_id=scope["member_id"], said=column_choices, header=header
+        )
         return use_case(session, act, **scope, file_name=upload.file_name, allow_submitted=True, **kwargs)
 
     if data is None:
@@ -205,9 +218,7 @@ def _reread_upload(
             db.run(with_columns, act, tasks.enqueue_read_upload, given=upload.file_digest, wanted=options)
         )
     saved_columns = dict(db.read(service.get_column_choices, act, member_id=scope["member_id"]))
-    saved_columns |= {
-        normalize_header(name): column for name, column in column_choices.items() if normalize_header(name)
-    }
+    saved_columns |= {build_saved_key(name, header): column for name, column in column_choices.items()}
     try:
         result = spreadsheet.read_works_file(data, wanted=replace(options, remembered=saved_columns))
     except ReadError as error:
