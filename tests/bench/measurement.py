@@ -20,6 +20,8 @@ class Goal(StrEnum):
     layout = "A letter in the current layout"
     sending = "“Send for signature” to 2,000 companies"
     member_import = "Importing 2,000 companies with three people each"
+    import_transaction = "That import’s write transaction"
+    import_preview = "The preview of 2,000 unchanged companies"
     rehearsal = "Whole `rehearse`, 360 members: time and memory"
     short_letter = "Letter of 36 members, warm"
     long_letter = "Letter with 10,000 rows"

@@ -1,47 +1,40 @@
-"""Benchmark importing 2,000 companies with three people each against 200."""
+"""Benchmark importing 2,000 companies with three people each, through the pages."""
 
+import json
+import os
+import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from portal import db
-from portal.lib.tables.choices import ImportChoices
-from portal.members.registry.review import Decisions, apply_review, review_import
-from tests.bench.measurement import Attempts, Goal, Row, time_call
-from tests.faults.coalition import open_portal
-from tests.support.scenarios.office import create_office
+from portal.config import ROOT
+from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
+from tests.bench.release import MISSING, RELEASE, unpack_release
+
+SCRIPT = Path(__file__).with_name("member_import_worker.py")
 
 
-def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
+def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
     """Measure in new installations. Each company gets a signer and two colleagues."""
     few, many, times = (2, 20, 1) if trial else (200, 2_000, 3)
-    if not trial:
-        _time_import(folder, 2)  # Load the modules.
-    pairs = [(_time_import(folder, many), _time_import(folder, few)) for _ in range(times)]
-    large, small = map(Attempts, zip(*pairs, strict=True))
-    yield Row(Goal.member_import, large, 12, f"{few} companies", small)
+    released = unpack_release(folder)
+    cases = [(ROOT, many), (ROOT, few), *([(released, many)] if released else [])]
+    runs = [[_run_import(folder, *case) for case in cases] for _ in range(times)]
+
+    def collect(case: int, key: str, unit: str = "s") -> Attempts:
+        return Attempts([run[case][key] for run in runs], unit)
+
+    yield Row(Goal.member_import, collect(0, "total"), 12, f"{few} companies", collect(1, "total"))
+    if released:
+        yield Row(Goal.import_transaction, collect(0, "writing"), 0.25, RELEASE, collect(2, "writing"))
+    else:
+        yield Unmeasured(Goal.import_transaction, MISSING)
+    yield Row(Goal.import_preview, collect(0, "preview", "KB"), 300)
 
 
-def _time_import(folder: Path, count: int) -> float:
-    """Return the seconds to compute the preview and apply it, without rendering the page."""
-    lines = [
-        f"Studio {number} Ltd,{name} Vale,Director,{name}@studio{number}.example"
-        for number in range(count)
-        for name in ("Ida", "Bo", "Cy")
-    ]
-    data = "\n".join(["Company,Contact,Job title,Email", *lines]).encode()
-    options = {"data": data, "choices": ImportChoices(), "decisions": Decisions(copy_all=True)}
-    with (
-        tempfile.TemporaryDirectory(dir=folder) as name,
-        open_portal({"RENSHO_DATA": name, "RENSHO_SECRET_KEY": "x" * 40}),
-    ):
-        db.run_migrations(db.get_database())
-        office = create_office()
-
-        def run() -> None:
-            shown = db.read(review_import, office.staff, **options).digest
-            db.run(apply_review, office.staff, shown=shown, **options)
-
-        seconds = time_call(run)
-        assert office.column("SELECT count(*) FROM member_colleague") == [2 * count]
-    return seconds
+def _run_import(folder: Path, source: Path, count: int) -> dict[str, float]:
+    with tempfile.TemporaryDirectory(dir=folder) as data:
+        command = [sys.executable, "-P", SCRIPT, data, str(count)]
+        environment = os.environ | {"PYTHONPATH": str(source)}
+        return json.loads(subprocess.check_output(command, cwd=source, env=environment))

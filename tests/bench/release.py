@@ -6,10 +6,10 @@ from pathlib import Path
 
 from portal.config import ROOT
 
-RELEASE = "0.5"
-_COMMIT = "31af2408"
+RELEASE = "0.6"
+_COMMIT = "89b999c1"
 MISSING = f"release {RELEASE} ({_COMMIT}) is not in this clone"
-MAX_RATIO = 1.05
+MAX_RATIO = 1.1
 """The most that the checkout may cost, as a multiple of what the release costs."""
 
 

@@ -25,7 +25,7 @@ from portal.members.models import Colleague, Member
 from portal.members.people import appointments, signers
 from portal.members.people.access import end_access
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson
-from portal.members.registry.service import edit_member, member_view
+from portal.members.registry.service import edit_member, insert_members, member_view
 from portal.members.registry.validation import MemberRow, get_member_row_errors
 
 
@@ -60,6 +60,17 @@ def add_colleague(session: Session, act: Actor, *, member_id: str, person: Compa
     _require_unlisted(session, member.id, colleagues, person)
     _require_room(len(colleagues) + 1)
     _store_colleague(session, act, member_id, person)
+
+
+def add_companies(
+    session: Session, act: Actor, companies: Sequence[tuple[MemberRow, Sequence[CompanyPerson]]]
+) -> None:
+    """Create members with their colleagues, in batches. The caller has validated both."""
+    require_permission(act, Permission.member_edit)
+    members = insert_members(session, act, (row for row, _ in companies))
+    for member, (_, colleagues) in zip(members, companies, strict=True):
+        for person in colleagues:
+            _store_colleague(session, act, member.id, person)
 
 
 def correct_person(
@@ -235,5 +246,4 @@ def _store_colleague(
     row.email, row.email_key = person.email, address_key(person.email)
     row.name, row.title, row.language = person.name, person.title, person.language
     session.add(row)
-    session.flush()
     log.append(session, act, "members:colleague:saved", member_id, {"colleague": row.id})

@@ -8,6 +8,7 @@ from typing import Final
 
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.identity.people.email_addresses import address_key
 from portal.lib.company_names import get_legal_key
 from portal.lib.contacts.addresses import extract_addresses
 from portal.lib.tables.values.text import is_placeholder
@@ -19,6 +20,7 @@ from portal.members.registry.validation import MemberRow
 
 CONTACT_FIELDS: Final = frozenset({"contact_email", "contact_name", "contact_title", "contact_language"})
 IDENTIFIERS: Final = ("slug", "corporate_number", "lei")
+_COMPANY_DETAILS: Final = ("legal_name", "name_kana", "category", "country", "kind")
 
 
 @dataclass
@@ -26,6 +28,7 @@ class SheetCompany:
     """A company's rows. ``line`` is the first, and ``contact_line`` the one whose person is in ``values``.
 
     ``people`` has everyone with an address and their marks, and ``copied`` those from columns of copies.
+    ``differences`` has the first two values of each detail of the company on which its rows disagree.
     """
 
     line: int
@@ -38,6 +41,8 @@ class SheetCompany:
     codes: set[str] = field(default_factory=set)
     _contact: Mapping[str, str] = field(default_factory=dict)
     _contact_rank: tuple[bool, bool, Mark] | None = None
+    differences: dict[str, tuple[str, str]] = field(default_factory=dict)
+    _row_people: list[CompanyPerson] = field(default_factory=list)
 
     @property
     def row(self) -> MemberRow:
@@ -52,6 +57,10 @@ class SheetCompany:
 
     def add_row(self, line: int, values: Mapping[str, str], mark: Mark, status: str) -> None:
         """Add a row's person, and fill the company's empty cells from it."""
+        for key in _COMPANY_DETAILS:
+            first, text = self.values.get(key), values.get(key)
+            if first and text and first.casefold() != text.casefold():
+                self.differences.setdefault(key, (first, text))
         self.values |= {key: text for key, text in values.items() if not self.values.get(key)}
         self.statuses.append(status)
         self.codes |= {values.get("slug", "")} - {""}
@@ -59,6 +68,7 @@ class SheetCompany:
         person = CompanyPerson(
             *(values.get(f"contact_{key}", "") for key in ("email", "name", "title", "language"))
         )
+        self._row_people.append(person)
         if mark is Mark.none and "accounts payable" in f"{person.name} {person.title}".casefold():
             mark = Mark.billing
         rank = not person.email, not looks_current(status), mark
@@ -69,6 +79,19 @@ class SheetCompany:
         self.values |= {key: text for key, text in self._contact.items() if key in CONTACT_FIELDS}
         if person.email:
             self.people.insert(0 if is_contact else len(self.people), (mark, person))
+
+    def list_statuses(self, person: CompanyPerson) -> list[str]:
+        """Return the statuses in the rows that have the person's address, or their name and no address."""
+        return [
+            status
+            for one, status in zip(self._row_people, self.statuses, strict=False)
+            if status
+            and (
+                address_key(one.email) == address_key(person.email)
+                if one.email
+                else one.name == person.name != ""
+            )
+        ]
 
     def add_copied(self, cell: str) -> list[LazyMessage]:
         """Add the people in a cell of the field ``copied``, and return a warning for each invalid one."""
@@ -104,7 +127,7 @@ class CompanyList:
             and (other := self._seen.get((key, value), own))
             and other is not own
         ]
-        if own and _contradicts(row, own.row):
+        if own and _contradicts(row, own):
             repeated.append((_get_name_key(row)[0], " / ".join(row.names.values()), own))
         for key, value, first in repeated:
             yield key, msg("“%(value)s” already appears on line %(line)s.", value=value, line=first.line)
@@ -138,9 +161,9 @@ def list_differing_identifiers(row: MemberRow, other: MemberRow) -> list[str]:
     return [key for key, (new, old) in pairs.items() if new and old and new != clean_cell(key, old)]
 
 
-def _contradicts(row: MemberRow, first: MemberRow) -> bool:
+def _contradicts(row: MemberRow, company: SheetCompany) -> bool:
     """Compare two rows with one name. People at one domain may have codes of their own."""
-    domain = row.contact_email.partition("@")[2].casefold()
+    first, domain = company.row, row.contact_email.partition("@")[2].casefold()
     is_colleague = bool(domain) and domain == first.contact_email.partition("@")[2].casefold()
     differing = set(list_differing_identifiers(row, first)) - ({"slug"} if is_colleague else set())
-    return bool(differing) or row.weight not in {1, first.weight}
+    return bool(differing or (company.values.get("weight") and row.weight not in {1, first.weight}))

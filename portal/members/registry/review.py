@@ -1,22 +1,24 @@
-"""Let staff decide each company and person of a members table, and apply exactly what they were shown.
+"""Let staff decide each company and person of a members table. `applying` stores the result.
 
 Programs use `importer`, which imports all rows or none.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import astuple, dataclass, field, replace
+from functools import cached_property
 from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Actor, step_up_binding
+from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
-from portal.core.errors import FieldError, StaleDataError, ValidationError
+from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.lib.company_names import get_base_key, get_legal_key
 from portal.lib.tables.choices import ImportChoices
@@ -24,15 +26,15 @@ from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
 from portal.members.models import Appointee, EndedAccess
 from portal.members.people import service as people
-from portal.members.people.access import end_access, find_seat, needs_step_up, remove_account
-from portal.members.people.colleagues import CompanyPerson
-from portal.members.people.signers import appoint_signer, is_company_signer
+from portal.members.people.access import find_seat, needs_step_up
+from portal.members.people.appointments import map_former_signers
+from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.signers import get_company_signers
 from portal.members.registry import service as registry
 from portal.members.registry.companies import CONTACT_FIELDS, SheetCompany, list_differing_identifiers
 from portal.members.registry.export import get_member_cells
 from portal.members.registry.importer import Comparison, ImportLine, is_renamed, plan_import, plan_line
 from portal.members.registry.marks import looks_current
-from portal.members.registry.membership import set_has_left
 from portal.members.registry.name_index import has_name
 from portal.members.registry.review_people import (
     LEAVE_OUT,
@@ -41,7 +43,6 @@ from portal.members.registry.review_people import (
     review_people,
     update_person,
 )
-from portal.members.registry.updates import update_member
 from portal.members.registry.validation import MemberRow
 
 
@@ -55,6 +56,8 @@ class Decisions:
     copy_all: bool = False
     removes_accounts: bool | None = None
     """Whether removed people also lose their seats. None until staff have seen that choice."""
+    proposes_leaving: bool = False
+    """Whether a lapsed member leaves by default. Only a preview sets this, and its form sends each choice."""
 
 
 @dataclass(frozen=True)
@@ -62,6 +65,8 @@ class CompanyReview:
     """A company of the sheet. ``new`` is what adding it stores, and ``update`` what updating it changes.
 
     ``notes`` say why it needs a look. ``may_leave`` is set for a current member whose status is not current.
+    Staff then choose between ``left``, which sets ``leaves``, and the action ``stay_action``.
+    ``lapsed_status`` is the company's status if it is not current, and ``lines`` are all its rows.
     """
 
     new: MemberRow
@@ -72,6 +77,10 @@ class CompanyReview:
     people: PeopleReview
     notes: tuple[LazyMessage, ...]
     may_leave: bool
+    leaves: bool = False
+    stay_action: str = LEAVE_OUT
+    lapsed_status: str = ""
+    lines: tuple[int, ...] = ()
 
     @property
     def outcome(self) -> str:
@@ -79,6 +88,19 @@ class CompanyReview:
         if self.action.value != "update":
             return "new" if self.action.value == "add" else "out"
         return "changed" if (self.update and self.update.changes) or self.people.has_changes else "same"
+
+    @property
+    def needs_check(self) -> bool:
+        """Whether staff should look at it. A lapsed company that is not a member needs no decision."""
+        if self.lapsed_status and self.outcome == "out":
+            return self.may_leave
+        return bool(self.notes or self.people.error)
+
+    @property
+    def is_edited(self) -> bool:
+        """Whether staff have changed one of its defaults."""
+        choices = (self.action, *(entry.role for entry in self.people.entries))
+        return any(choice.value != choice.default for choice in choices)
 
     @property
     def renames(self) -> bool:
@@ -101,8 +123,22 @@ class ImportReview:
     needs_step_up: bool
     accounts: tuple[tuple[str, str], ...]
     """The member id and address of each removed person who has a seat."""
+    decisions: Decisions = field(default_factory=Decisions)
+    registry_state: object = field(default=None, repr=False)
+
+    def list_companies(self, outcome: str) -> list[CompanyReview]:
+        """Return the companies with this `CompanyReview.outcome`."""
+        return [company for company in self.companies if company.outcome == outcome]
 
     @property
+    def leaving(self) -> list[MemberView]:
+        """The members that will be marked as having left, whether or not they are in the sheet."""
+        return [
+            *(company.member for company in self.companies if company.member and company.leaves),
+            *(member for member in self.absent if member.id in self.decisions.left_ids),
+        ]
+
+    @cached_property
     def digest(self) -> str:
         """A digest of all that the page says about each choice, whichever is chosen."""
         return digest_of(
@@ -111,9 +147,14 @@ class ImportReview:
                     get_member_cells(company.new),
                     company.member and company.member.digest,
                     company.update and get_member_cells(company.update.row),
-                    [company.action.default, *company.action.options],
+                    [company.action.default, *company.action.options, company.may_leave],
                     [
-                        [list(astuple(one.person)), one.stored and list(astuple(one.stored)), one.was_removed]
+                        [
+                            list(astuple(one.person)),
+                            one.stored and list(astuple(one.stored)),
+                            one.was_removed,
+                            one.lapsed_status,
+                        ]
                         for one in company.people.entries
                     ],
                     *(one.stored_role for one in company.people.entries if company.people.has_other_signer),
@@ -127,6 +168,7 @@ def review_import(
     session: Session, act: Actor, *, data: bytes | str, choices: ImportChoices, decisions: Decisions
 ) -> ImportReview:
     """Read a members table and propose what to do with each company and person. Read-only."""
+    state = read_registry_state(session, act)  # First, so that a change during the comparison also shows.
     comparison = Comparison(session, act, data, choices, guess_row_numbers=True)
     reviewer = _Reviewer(session, comparison, decisions)
     companies = tuple(map(reviewer.review, comparison.parsed.companies))
@@ -137,13 +179,6 @@ def review_import(
         row for row in plan.report.skipped if row.line not in listed
     )  # People are not skipped here.
     report = replace(plan.report, imported=len(listed), failed=parsed.report.failed, skipped=skipped)
-    removed = [
-        (company.member.id, entry.person.email)
-        for company in companies
-        if company.member and company.action.value == "update"
-        for entry in company.people.entries
-        if entry.role.value == "remove"
-    ]
     return ImportReview(
         (
             plan_import(session, act, data=data, choices=choices) if comparison.codes.is_doubtful else plan
@@ -154,89 +189,38 @@ def review_import(
         reviewer.statuses,
         parsed.problems,
         reviewer.is_strict,
-        any(needs_step_up(session, *person) for person in removed),
-        tuple(person for person in removed if find_seat(session, *person)),
+        any(needs_step_up(session, *person) for person in _list_removed(companies)),
+        list_accounts(session, companies),
+        decisions,
+        state,
     )
 
 
-def apply_review(
-    session: Session,
-    act: Actor,
-    *,
-    data: bytes | str,
-    choices: ImportChoices,
-    decisions: Decisions,
-    shown: str,
-) -> int:
-    """Apply the decisions, and return how many members were added, updated or marked as having left.
-
-    Raises `StaleDataError` unless *shown* is the review's digest, and `ValidationError` for impossible roles.
-    A preview that did not offer to remove the ``accounts`` is also stale.
-    If the review ``needs_step_up``, raises `StepUpRequiredError` without a proof that is bound to *shown*.
-    """
-    review = review_import(session, act, data=data, choices=choices, decisions=decisions)
-    if review.digest != shown or (review.accounts and decisions.removes_accounts is None):
-        raise StaleDataError(msg("The member list has changed since the preview. Preview the import again."))
-    wanted = [company for company in review.companies if company.outcome in {"new", "changed"}]
-    if errors := [FieldError(f"line {one.line}", error) for one in wanted if (error := one.people.error)]:
-        raise ValidationError(errors)
-    changed_ids = {_apply_company(session, act, company, step_up_binding(shown)) for company in wanted}
-    for member_id, email in review.accounts if decisions.removes_accounts else ():
-        remove_account(session, act, member_id, email, about=step_up_binding(shown))
-    offered = [*review.absent, *(one.member for one in review.companies if one.member and one.may_leave)]
-    if left_ids := [member.id for member in offered if member.id in decisions.left_ids]:
-        set_has_left(session, act, member_ids=left_ids, has_left=True)
-    return len(changed_ids.union(left_ids))
+def read_registry_state(session: Session, act: Actor) -> object:
+    """Return what a review depends on, as a value to compare with a later one."""
+    require_permission(act, Permission.member_import)
+    return (
+        registry.find_association(session, None),
+        registry.list_members(session, act, with_left=True),
+        list_colleagues(session),
+        get_company_signers(session, None),
+        set(session.execute(sa.select(EndedAccess.member_id, EndedAccess.email_key))),
+    )
 
 
-def _apply_company(session: Session, act: Actor, company: CompanyReview, about: str) -> str:
-    signer, copied = company.people.signer, company.people.copied
-    update = company.update if company.action.value == "update" else None
-    row, member = (update.row, update.member) if update else (company.new, None)
-    if member and company.people.has_other_signer:
-        _apply_with_other_signer(session, act, member, row, company.people, about)
-        return member.id
-    row = people.with_contact(row, signer) if signer else row
-    member = member or registry.create_member(session, act, row=row, require_reading=False)
-    if update and get_member_cells(row) != get_member_cells(member):
-        colleagues = copied if company.people.has_changes else None
-        update_member(session, act, member, row, colleagues=colleagues, contact_signs=True, about=about)
-    elif update or copied:
-        people.replace_colleagues(
-            session, act, member_id=member.id, people=copied, contact_email=row.contact_email, about=about
-        )
-    if update and member.contact_email and not signer:
-        people.remove_person(session, act, member_id=member.id, email=member.contact_email, about=about)
-    if update and signer and not is_company_signer(session, member.id, signer.email):
-        appoint_signer(session, act, member.id, signer)
-    return member.id
+def list_accounts(session: Session, companies: Iterable[CompanyReview]) -> tuple[tuple[str, str], ...]:
+    """Return the member id and address of each removed person who has a seat."""
+    return tuple(person for person in _list_removed(companies) if find_seat(session, *person))
 
 
-def _apply_with_other_signer(
-    session: Session, act: Actor, member: MemberView, row: MemberRow, review: PeopleReview, about: str
-) -> None:
-    """Update a member whose contact does not sign."""
-    signer, contact, former = review.signer, review.contact, review.former_signer
-    if signer and not is_company_signer(session, member.id, signer.email):
-        people.choose_signer(session, act, member_id=member.id, person=signer, keep_copied=False)
-        member = registry.load_member(session, member.id)
-    row = people.with_contact(row, contact) if contact else row
-    if get_member_cells(row) != get_member_cells(member):
-        colleagues = review.copied if contact and contact == signer else None
-        update_member(
-            session, act, member, row, colleagues=colleagues, contact_signs=contact == signer, about=about
-        )
-    if former and former.role.value == "remove":
-        end_access(
-            session, act, member.id, former.person.email, pass_to_contact=contact == signer, about=about
-        )
-    if member.contact_email and not contact:
-        people.remove_person(session, act, member_id=member.id, email=member.contact_email, about=about)
-    if review.has_changes:  # The contact can be copied here, so only the signer is exempt.
-        email = signer.email if signer else ""
-        people.replace_colleagues(
-            session, act, member_id=member.id, people=review.copied, contact_email=email, about=about
-        )
+def _list_removed(companies: Iterable[CompanyReview]) -> list[tuple[str, str]]:
+    return [
+        (company.member.id, entry.person.email)
+        for company in companies
+        if company.member and company.action.value == "update"
+        for entry in company.people.entries
+        if entry.role.value == "remove"
+    ]
 
 
 class _Reviewer:
@@ -252,6 +236,10 @@ class _Reviewer:
             for status in dict.fromkeys(status for company in companies for status in company.statuses)
             if status
         }
+        self._lapsed = {status for status, is_current in self.statuses.items() if not is_current}
+        self._former: dict[str, set[str]] = {}
+        for member_id, key in map_former_signers(session):
+            self._former.setdefault(member_id, set()).add(key)
         self._ended: dict[str, set[str]] = {}
         for member_id, key in session.execute(sa.select(EndedAccess.member_id, EndedAccess.email_key)):
             self._ended.setdefault(member_id, set()).add(key)
@@ -289,32 +277,54 @@ class _Reviewer:
         elif update and (errors := [problem.sentence for problem in comparison.find_errors(update)]):
             update, default, notes = None, LEAVE_OUT, errors
         statuses = [status for status in company.statuses if status]
-        is_current = not statuses or any(self.statuses[status] for status in statuses)
-        if not is_current:
-            default = LEAVE_OUT
-            notes.append(msg("Its status is “%(status)s”.", status=statuses[0]))
+        lapsed_status = statuses[0] if statuses and self._lapsed.issuperset(statuses) else ""
+        if lapsed_status:
+            notes.append(msg("Its status is “%(status)s”.", status=lapsed_status))
+        may_leave = bool(lapsed_status and member and is_own and not member.left_at)
+        key = f"company-{company.line}"
+        chosen = self._decisions.choices.get(key, "")
+        if may_leave and not chosen and self._decisions.proposes_leaving:
+            # A doubtful match may be another company, and a row without a status may be a current person.
+            chosen = "left" if default == "update" and all(company.statuses) else default
         is_name_taken = any(comparison.find_holders(name) for name in row.names.values())
         options = (*(() if is_name_taken else ("add",)), *(("update",) if update else ()), LEAVE_OUT)
-        action = Choice.read(f"company-{company.line}", options, default, self._decisions.choices)
-        target = member if update else None
-        persons = review_people(
-            company,
-            target,
-            colleagues=comparison.colleagues.get(target.id, ()) if target else (),
-            ended=self._ended.get(target.id, ()) if target else (),
-            choices=self._decisions.choices,
-            copy_all=self._decisions.copy_all,
-            is_added=action.value == "add",
-            is_strict=self.is_strict,
-            other_signer=self._find_other_signer(company, target) if target else None,
-        )
+        action = Choice.read(key, options, LEAVE_OUT if lapsed_status else default, {key: chosen})
+        persons = self._review_people(company, member if update else None, is_added=action.value == "add")
         taken: dict[str, Any] = dict.fromkeys(comparison.find_taken(row, None))
         new = replace(comparison.with_country(company), **taken)
-        if company.people:
-            new = people.with_contact(new, CompanyPerson(""))
-        may_leave = bool(update) and not is_current
         return CompanyReview(
-            new, company.line, member, update, action, persons, (*notes, *persons.notes), may_leave
+            people.with_contact(new, CompanyPerson("")) if company.people else new,
+            company.line,
+            member,
+            update,
+            action,
+            persons,
+            (*notes, *_note_differences(company), *persons.notes),
+            may_leave,
+            leaves=bool(may_leave and member and (chosen == "left" or member.id in self._decisions.left_ids)),
+            stay_action=default,
+            lapsed_status=lapsed_status,
+            lines=tuple(company.lines),
+        )
+
+    def _review_people(
+        self, company: SheetCompany, member: MemberView | None, *, is_added: bool
+    ) -> PeopleReview:
+        member_id = member.id if member else ""
+        # Adding a company although all its rows are lapsed overrules their status.
+        is_overruled = member is None and self._lapsed.issuperset(company.statuses)
+        return review_people(
+            company,
+            member,
+            colleagues=self._comparison.colleagues.get(member_id, ()),
+            ended=self._ended.get(member_id, ()),
+            choices=self._decisions.choices,
+            copy_all=self._decisions.copy_all,
+            is_added=is_added,
+            is_strict=self.is_strict,
+            other_signer=self._find_other_signer(company, member) if member else None,
+            lapsed_statuses=() if is_overruled else self._lapsed,
+            former_signers=self._former.get(member_id, ()),
         )
 
     def _find_other_signer(self, company: SheetCompany, member: MemberView) -> CompanyPerson | None:
@@ -394,4 +404,17 @@ class _Reviewer:
             kept -= {f"name_{language}" for language, name in row.names.items() if has_name(member, name)}
         if company.people or (member.contact_email and "contact_email" in comparison.parsed.columns):
             kept |= CONTACT_FIELDS  # People are decided one by one, and an empty cell removes nobody.
-        return plan_line(company.line, row, company.specified - kept, member)
+        filled = frozenset(key for key, text in company.values.items() if text)
+        return plan_line(company.line, row, filled - kept, member)
+
+
+def _note_differences(company: SheetCompany) -> list[LazyMessage]:
+    return [
+        msg(
+            "Rows with this name were read as one company, but one has “%(first)s” and another “%(other)s”. "
+            "If they are different companies, give them different names in the file.",
+            first=first,
+            other=other,
+        )
+        for first, other in company.differences.values()
+    ]

@@ -38,7 +38,10 @@ class Choice:
 
 @dataclass(frozen=True)
 class PersonReview:
-    """A person in the sheet or in the member's list. ``stored`` and ``stored_role`` are from that list."""
+    """A person in the sheet or in the member's list. ``stored`` and ``stored_role`` are from that list.
+
+    ``lapsed_status`` is the person's status in the sheet, if it is not a current one.
+    """
 
     person: CompanyPerson
     role: Choice
@@ -46,6 +49,7 @@ class PersonReview:
     stored_role: str
     in_sheet: bool
     was_removed: bool
+    lapsed_status: str = ""
 
 
 @dataclass(frozen=True)
@@ -114,45 +118,40 @@ def review_people(
     is_added: bool,
     is_strict: bool,
     other_signer: CompanyPerson | None = None,
+    lapsed_statuses: Collection[str] = (),
+    former_signers: Collection[str] = (),
 ) -> PeopleReview:
     """Give everyone a role. *ended* has the keys of the addresses whose access to *member* was ever ended.
 
     Nobody is copied at Strict assurance, so there ``copied`` only keeps someone who is already listed.
     *other_signer* signs instead of the member's contact. It has no address if nobody signs.
+    Someone with one of the *lapsed_statuses* gets no role, and none of the *former_signers* succeeds them.
     """
     roster = _Roster(company, get_contact(member) if member else None, other_signer, colleagues, ended)
+    roster.mark_lapsed(company, lapsed_statuses)
+    roster.propose_signer(former_signers)
     sheet, stored, signer = roster.sheet, roster.stored, roster.proposed_signer
     keys = {key: f"person-{company.line}-{number}" for number, key in enumerate({**sheet, **stored})}
     chosen = {key: choices.get(name) for key, name in keys.items()}
     notes, entries = roster.list_notes(), {}
-    room = MAX_COLLEAGUES - sum(roster.get_stored_role(key) != "contact" for key in stored.keys() - {signer})
-    is_outranked = any(role == "signs" for key, role in chosen.items() if key != signer)
+    room = roster.count_free_places()
     for key, name in keys.items():
         mark, person = sheet.get(key) or (Mark.none, stored[key])
         stored_role = roster.get_stored_role(key)
-        default = "copied" if stored_role == "signs" else stored_role
-        if key == signer and not is_outranked:
-            default = "signs"
-        elif key == roster.contact_key and roster.is_superseded(is_strict=is_strict):
-            default = "remove"
-        elif key == roster.corrected_key and chosen[roster.contact_key] in {None, "", "remove"}:
-            default = roster.get_stored_role(roster.contact_key)
-        elif (
-            not is_strict
-            and key not in {*stored, *roster.removed}
-            and (copy_all or (key != signer and mark in _COPIED_MARKS))
-        ):
+        default = roster.propose_role(key, chosen, is_strict=is_strict)
+        is_wanted = not is_strict and (copy_all or (key != signer and mark in _COPIED_MARKS))
+        if is_wanted and default == LEAVE_OUT and key not in {*roster.removed, *roster.lapsed}:
             default, room = "copied" if room > 0 else LEAVE_OUT, room - 1
-        options = (
-            "signs",
-            *(("copied",) if key in stored or default == "copied" or not is_strict else ()),
-            *(("contact",) if "contact" in {default, stored_role} else ()),
-            "remove" if key in stored else LEAVE_OUT,
-        )
-        role = Choice.read(name, options, default, choices)
+        role = Choice.read(name, _list_roles(stored_role, default, is_strict=is_strict), default, choices)
         person = stored[key] if key == roster.appointee_key else update_person(stored.get(key), person)
         entries[key] = PersonReview(
-            person, role, stored.get(key), stored_role, key in sheet, key in roster.removed
+            person,
+            role,
+            stored.get(key),
+            stored_role,
+            key in sheet,
+            key in roster.removed,
+            roster.lapsed.get(key, ""),
         )
     if room < 0:
         notes.append(msg("A company can have up to %(n)s colleagues. Remove one first.", n=MAX_COLLEAGUES))
@@ -161,6 +160,16 @@ def review_people(
         return replace(review, contact=review.signer)
     contact = roster.choose_contact(entries)
     return replace(review, contact=contact, has_other_signer=True, changes_contact=contact != roster.contact)
+
+
+def _list_roles(stored_role: str, default: str, *, is_strict: bool) -> tuple[str, ...]:
+    is_stored = stored_role != LEAVE_OUT
+    return (
+        "signs",
+        *(("copied",) if is_stored or default == "copied" or not is_strict else ()),
+        *(("contact",) if "contact" in {default, stored_role} else ()),
+        "remove" if is_stored else LEAVE_OUT,
+    )
 
 
 class _Roster:
@@ -184,24 +193,62 @@ class _Roster:
         listed = (contact, *colleagues, contact, other_signer)
         self.stored = {address_key(one.email): one for one in listed if one and one.email}
         self.removed = {key for key in self.sheet if key in ended and key not in self.stored}
-        self._first_key = first = _propose_signer(self.sheet, self.contact_key, self.removed)
-        self._is_replaced = first != self.contact_key and self.contact_key not in self.sheet
-        self._is_namesake = bool(
-            contact and self._is_replaced and self.sheet[first][1].name == contact.name != ""
-        )
         self.has_other_signer = other_signer is not None
-        is_corrected = self._is_namesake and self._signer_key != self.contact_key and first not in self.stored
+
+    def mark_lapsed(self, company: SheetCompany, lapsed_statuses: Collection[str]) -> None:
+        """Find who is not current. If no row is, the status is the company's, and removes nobody."""
+        people = {key: person for key, (_, person) in self.sheet.items()} | self.stored
+        self.lapsed = {
+            key: statuses[0]
+            for key, person in (people.items() if lapsed_statuses else ())
+            if (statuses := company.list_statuses(person)) and all(one in lapsed_statuses for one in statuses)
+        }
+        is_company_status = all(status in lapsed_statuses for status in company.statuses)
+        self._leaving = set() if is_company_status else self.lapsed.keys() & self.stored.keys()
+
+    def propose_signer(self, former_signers: Collection[str]) -> None:
+        """Find the sheet's first choice among its current people, and who signs as a result."""
+        passed_over = {*self.lapsed, *(former_signers if self._signer_key in self._leaving else ())}
+        current = {key: entry for key, entry in self.sheet.items() if key not in passed_over}
+        successor = next(
+            (key for key in (*current, *self.stored) if key not in passed_over | self.removed), ""
+        )
+        present = self._signer_key if self.contact_key in self._leaving else self.contact_key
+        first = _propose_signer(current, present, self.removed)
+        self._first_key = first = successor if first in self._leaving else first
+        self._is_replaced = first != self.contact_key and self.contact_key not in {*self.sheet, *self.lapsed}
+        self._is_namesake = bool(
+            self.contact and self._is_replaced and self.sheet[first][1].name == self.contact.name != ""
+        )
+        has_appointee = self._signer_key not in {self.contact_key, *self._leaving}
+        is_corrected = self._is_namesake and has_appointee and first not in self.stored
         self.corrected_key = first if is_corrected else None
         keeps_signer = is_corrected or first == self.contact_key
         self.proposed_signer = self._signer_key if keeps_signer else first
-        self.appointee_key = self._signer_key if other_signer and keeps_signer else None
+        self.appointee_key = self._signer_key if self.has_other_signer and keeps_signer else None
+        if self.proposed_signer in self._leaving:
+            self.proposed_signer = successor
+
+    def propose_role(self, key: str, chosen: Mapping[str, str | None], *, is_strict: bool) -> str:
+        """Return a person's default, given the roles that staff have *chosen*. Nobody new is copied here."""
+        if key == self.proposed_signer and all(role != "signs" for one, role in chosen.items() if one != key):
+            return "signs"
+        if key in self._leaving or (key == self.contact_key and self._is_superseded(is_strict=is_strict)):
+            return "remove"
+        if key == self.corrected_key and chosen[self.contact_key] in {None, "", "remove"}:
+            return self.get_stored_role(self.contact_key)
+        return "copied" if key == self._signer_key else self.get_stored_role(key)
+
+    def count_free_places(self) -> int:
+        staying = self.stored.keys() - {self.proposed_signer, *self._leaving}
+        return MAX_COLLEAGUES - sum(self.get_stored_role(key) != "contact" for key in staying)
 
     def get_stored_role(self, key: str) -> str:
         if key == self._signer_key:
             return "signs"
         return "copied" if key in self._copied_keys else "contact" if key in self.stored else LEAVE_OUT
 
-    def is_superseded(self, *, is_strict: bool) -> bool:
+    def _is_superseded(self, *, is_strict: bool) -> bool:
         """Return True if the sheet's first choice leaves the present contact without a role."""
         if self.get_stored_role(self.contact_key) == "contact":
             return self._first_key != self.contact_key
@@ -215,12 +262,17 @@ class _Roster:
                 email=person.email,
             )
             for key, (_, person) in self.sheet.items()
-            if key in self.removed
+            if key in self.removed and key not in self.lapsed
         ]
-        if self._signer_key not in {"", self.proposed_signer}:
+        notes += [
+            msg("%(email)s has the status “%(status)s”.", email=person.email, status=self.lapsed[key])
+            for key, person in self.stored.items()
+            if key in self._leaving
+        ]
+        if self._signer_key not in {"", self.proposed_signer, *self._leaving}:
             email = self.stored[self._signer_key].email
             notes.append(msg("The sheet names another signer. Check what happens to %(email)s.", email=email))
-        if self.contact_key not in {"", self._signer_key, self._first_key}:
+        if self.contact_key not in {"", self._signer_key, self._first_key, *self._leaving}:
             email = self.stored[self.contact_key].email
             notes.append(
                 msg("The sheet names another contact. Check what happens to %(email)s.", email=email)
@@ -246,7 +298,8 @@ def _propose_signer(
     sheet: Mapping[str, tuple[Mark, CompanyPerson]], present: str, removed: Collection[str]
 ) -> str:
     """Return the key of the sheet's first choice. The present signer stays if it ranks them no lower."""
-    first = next((key for key, (mark, _) in sheet.items() if mark is not Mark.copied), "")
+    marks = {key: mark for key, (mark, _) in sheet.items() if mark is not Mark.copied}
+    first = min(marks, key=lambda key: marks[key], default="")
     if not first or first in removed:
         return present
     return present if present in sheet and sheet[present][0] <= sheet[first][0] else first

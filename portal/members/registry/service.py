@@ -218,11 +218,17 @@ def create_member(
     require_permission(act, Permission.member_edit)
     _validate_row(row, require_reading=require_reading)
     _check_unique(session, row, None)
-    member = Member(id=new_id(), created_at=act.at, **_to_column_values(row))
-    session.add(member)
+    return member_view(insert_members(session, act, [row])[0])
+
+
+def insert_members(session: Session, act: Actor, rows: Iterable[validation.MemberRow]) -> list[Member]:
+    """Store new members in one batch. The caller has validated them and checked the permission."""
+    members = [Member(id=new_id(), created_at=act.at, **_to_column_values(row)) for row in rows]
+    session.add_all(members)
     session.flush()
-    log.append(session, act, "members:member:entered", member.id, {"names": dict(member.names)})
-    return member_view(member)
+    for member in members:
+        log.append(session, act, "members:member:entered", member.id, {"names": dict(member.names)})
+    return members
 
 
 def edit_member(

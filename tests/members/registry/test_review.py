@@ -16,9 +16,11 @@ from portal.members.models import EndedAccess
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.signers import appoint_signer, find_company_signer
+from portal.members.registry.applying import apply_review, store_review
 from portal.members.registry.membership import set_has_left
-from portal.members.registry.review import Decisions, apply_review, review_import
+from portal.members.registry.review import Decisions, review_import
 from tests.conftest import make_actor
+from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.usefixtures("database")
 
@@ -364,3 +366,112 @@ def test_appointing_a_colleague_outdates_the_preview():
     db.run(appoint_signer, STAFF, list_members()["Otter Films Ltd"].id, CompanyPerson(BO))
     with pytest.raises(StaleDataError):
         load(OTTER, shown)
+
+
+def describe_registry(session):
+    """Return each current member's cells, signer and colleagues, by name."""
+    colleagues = list_colleagues(session)
+    return {
+        one.names["en"]: (
+            (one.slug, one.weight, one.category),
+            find_company_signer(session, one.id),
+            set(colleagues.get(one.id, ())),
+        )
+        for one in members.list_members(session, STAFF)
+    }
+
+
+def predict_registry(before, review):
+    expected = dict(before)
+    for company in review.companies:
+        name = company.new.names["en"]
+        if company.leaves:
+            del expected[name]
+        elif company.outcome in {"new", "changed"}:
+            row = company.new if company.outcome == "new" else company.update.row
+            expected[name] = (
+                (row.slug, row.weight, row.category),
+                company.people.signer,
+                set(company.people.copied),
+            )
+    return expected
+
+
+SHEET_ROWS = st.lists(
+    st.tuples(
+        st.sampled_from(["Alder", "Birch"]),
+        st.sampled_from(["Ida", "Bo", "Cy"]),
+        st.sampled_from(["Active", "Lapsed", ""]),
+        st.sets(st.integers(0, 5), max_size=3),
+    ),
+    min_size=1,
+    unique_by=lambda row: row[:2],
+)
+
+
+def write_sheet(rows):
+    lines = ["Company,Member code,Votes,Category,Contact,Job title,Email,Status"]
+    for company, name, status, blanks in rows:
+        cells = [company, "5", "film", f"{name} Vale", "Director", f"{name}@{company}.example".lower()]
+        cells = ["" if position in blanks else text for position, text in enumerate(cells)]
+        lines.append(",".join([f"{company} Ltd", *cells, status]))
+    return "\n".join(lines).encode()
+
+
+@settings(max_examples=600 if SOAK else 30, deadline=None, suppress_health_check=list(HealthCheck))
+@given(sheets=st.tuples(SHEET_ROWS, SHEET_ROWS), copy_all=st.booleans(), appoints=st.booleans())
+def test_result_equals_the_preview_whatever_lapses_or_is_blanked(database, sheets, copy_all, appoints):
+    decisions = Decisions(copy_all=copy_all, proposes_leaving=True)
+    with database.sessions() as session:  # Never committed, so each example starts empty.
+        for rows in sheets:
+            before = describe_registry(session)
+            review = review_import(
+                session, STAFF, data=write_sheet(rows), choices=ImportChoices(), decisions=decisions
+            )
+            if any(company.people.error for company in review.list_companies("changed")):
+                assert appoints  # Staff are asked, because only someone whom they replaced is left.
+                return
+            store_review(session, STAFF, review=review, shown=review.digest)
+            after = describe_registry(session)
+            assert (review.problems, after) == ((), predict_registry(before, review))
+            lapsed = {
+                f"{name}@{company}.example".lower()
+                for company, name, status, blanks in rows
+                if status == "Lapsed" and 5 not in blanks
+            }
+            for name, (cells, signer, copied) in after.items():
+                assert lapsed.isdisjoint(person.email for person in (signer, *copied) if person)
+                stored = before.get(name, after[name])[0]
+                assert all(old in {new, None, 1, ""} for old, new in zip(stored, cells, strict=True))
+            for member_id, colleagues in list_colleagues(session).items() if appoints else ():
+                appoint_signer(session, STAFF, member_id, colleagues[0])
+
+
+@pytest.mark.parametrize(("address", "status"), [(IDA, "Active"), ("", "Active"), (IDA, "")])
+def test_current_colleague_replaces_an_inactive_signer(address, status):
+    load(OTTER)
+    text = f"{HEAD},Status\nOtter Films Ltd,Ida Voss,{address},Inactive\nOtter Films Ltd,Bo Li,{BO},{status}"
+    assert preview(text).companies[0].needs_check
+    load(text, copy_all=True, proposes_leaving=True)
+    assert otter_people() == (BO, [], [IDA])
+
+
+def test_lapsed_company_that_may_be_another_one_stays_by_default():
+    load(OTTER)
+    (company,) = preview("Company,Status\nOtter Films GmbH,Lapsed", proposes_leaving=True).companies
+    assert (company.may_leave, company.leaves, company.outcome) == (True, False, "out")
+
+
+@pytest.mark.parametrize(("country", "needs_check"), [("New Zealand", True), ("GB", False), ("", False)])
+def test_rows_merged_despite_different_details_need_a_check(country, needs_check):
+    text = f"{HEAD},Country\nOtter Ltd,Ida Voss,{IDA},UK\nOtter Limited,Bo Li,{BO},{country}"
+    (company,) = preview(text).companies
+    assert (company.lines, company.needs_check) == ((2, 3), needs_check)
+
+
+@pytest.mark.both_databases
+def test_review_is_not_stored_after_the_registry_has_changed():
+    review = preview(OTTER)
+    db.run(store_review, STAFF, review=review, shown=review.digest)
+    with pytest.raises(StaleDataError):
+        db.run(store_review, STAFF, review=review, shown=review.digest)

@@ -132,22 +132,55 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
     )
 
 
-def test_import_with_a_changed_status_is_previewed_again_with_its_decisions(staff):
-    def submit(page, **changes):
-        form = lxml.html.fromstring(page).get_element_by_id("import")
-        data = {}
-        for name, value in form.form_values():
-            data.setdefault(name, []).append(value)
-        return staff.client.post(form.action, data=data | changes).text
+def preview_lines(staff, lines):
+    data = {"csrf_token": staff.token("/members/import"), "lines": lines}
+    return staff.client.post("/members/import", data=data).text
 
-    lines = "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active"
-    page = staff.client.post(
-        "/members/import", data={"csrf_token": staff.token("/members/import"), "lines": lines}
-    ).text
-    page = submit(page, current=["Active", "Lapsed"], **{"company-4": "out"})
+
+def submit_preview(staff, page, action=None, **changes):
     PageValidator(page)
+    form, data = lxml.html.fromstring(page).get_element_by_id("import"), {}
+    for name, value in form.form_values():
+        data.setdefault(name, []).append(value)
+    return staff.client.post(action or form.action, data=data | changes, follow_redirects=True).text
+
+
+@pytest.mark.parametrize(
+    ("changes", "result", "count"),
+    [
+        ({}, "Has left", 2),
+        ({"company-3": "update"}, "Stays a member", 3),
+        ({"company-3": []}, "Stays a member", 3),
+    ],
+)
+def test_lapsed_member_leaves_only_through_the_choice_in_the_preview(staff, changes, result, count):
+    submit_preview(staff, preview_lines(staff, "Company\nOtter Ltd\nWren Ltd"))
+    page = preview_lines(
+        staff, "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active\nKite Ltd,Lapsed"
+    )
+    assert (
+        page.index("1 new · 1 leaving · 1 unchanged · 1 left out")
+        < page.index("Apply changes")
+        < page.index("Wren")
+    )
+    assert f"{result}: Wren Ltd" in submit_preview(staff, page, **changes)
+    assert len(db.read(members.list_members, system_actor(NOW))) == count
+
+
+def test_unchanged_companies_are_counted_and_can_be_opened(staff):
+    lines = "Company,Email\nOtter Ltd,ida@otter.example"
+    submit_preview(staff, preview_lines(staff, lines))
+    page = preview_lines(staff, lines)
+    assert "Show 1 company with no changes" in page
+    assert 'name="person-2-0"' not in page
+    assert 'name="person-2-0"' in submit_preview(staff, page, "/members/import", show_unchanged="1")
+
+
+def test_import_with_a_changed_status_is_previewed_again_with_its_decisions(staff):
+    page = preview_lines(staff, "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active")
+    page = submit_preview(staff, page, current=["Active", "Lapsed"], **{"company-4": "out"})
     assert "Nothing has been imported yet" in page
-    submit(page)
+    submit_preview(staff, page)
     assert {one.names["en"] for one in db.read(members.list_members, system_actor(NOW))} == {
         "Otter Ltd",
         "Wren Ltd",

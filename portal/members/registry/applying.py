@@ -1,0 +1,135 @@
+"""Store the decisions that staff made in the preview of a members table."""
+
+from __future__ import annotations
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor, require_permission, step_up_binding
+from portal.core.errors import FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.lib.tables.choices import ImportChoices
+from portal.members.dto import MemberView
+from portal.members.people import service as people
+from portal.members.people.access import end_access, remove_account
+from portal.members.people.signers import appoint_signer, is_company_signer
+from portal.members.registry import service as registry
+from portal.members.registry.export import get_member_cells
+from portal.members.registry.membership import set_has_left
+from portal.members.registry.review import (
+    Decisions,
+    ImportReview,
+    list_accounts,
+    read_registry_state,
+    review_import,
+)
+from portal.members.registry.review_people import (
+    PeopleReview,
+)
+from portal.members.registry.updates import update_member
+from portal.members.registry.validation import MemberRow
+
+
+def apply_review(
+    session: Session,
+    act: Actor,
+    *,
+    data: bytes | str,
+    choices: ImportChoices,
+    decisions: Decisions,
+    shown: str,
+) -> int:
+    """Read a table and store it in one transaction, during which other writers wait. See `store_review`."""
+    review = review_import(session, act, data=data, choices=choices, decisions=decisions)
+    return store_review(session, act, review=review, shown=shown)
+
+
+def store_review(session: Session, act: Actor, *, review: ImportReview, shown: str) -> int:
+    """Apply a review, and return how many members were added, updated or marked as having left.
+
+    The review can come from an earlier transaction. Raises `StaleDataError` if the registry has changed
+    since, if *shown* is not its digest, or if the preview did not offer to remove its ``accounts``.
+    Raises `ValidationError` for impossible roles.
+    If the review ``needs_step_up``, raises `StepUpRequiredError` without a proof that is bound to *shown*.
+    """
+    require_permission(act, Permission.member_import)
+    accounts, about = list_accounts(session, review.companies), step_up_binding(shown)
+    if (
+        review.digest != shown
+        or review.registry_state != read_registry_state(session, act)
+        or (accounts and review.decisions.removes_accounts is None)
+    ):
+        raise StaleDataError(msg("The member list has changed since the preview. Preview the import again."))
+    new, changed = review.list_companies("new"), review.list_companies("changed")
+    if errors := [
+        FieldError(f"line {one.line}", error) for one in new + changed if (error := one.people.error)
+    ]:
+        raise ValidationError(errors)
+    changed_ids = set()
+    for company in changed:
+        if company.member and company.update:
+            apply = _apply_with_other_signer if company.people.has_other_signer else _apply_with_contact
+            apply(session, act, company.member, company.update.row, company.people, about)
+            changed_ids.add(company.member.id)
+    people.add_companies(
+        session, act, [(_with_signer(one.new, one.people), one.people.copied) for one in new]
+    )
+    for member_id, email in accounts if review.decisions.removes_accounts else ():
+        remove_account(session, act, member_id, email, about=about)
+    if left_ids := [member.id for member in review.leaving]:
+        set_has_left(session, act, member_ids=left_ids, has_left=True)
+    return len(new) + len(changed_ids.union(left_ids))
+
+
+def _with_signer(row: MemberRow, review: PeopleReview) -> MemberRow:
+    return people.with_contact(row, review.signer) if review.signer else row
+
+
+def _apply_with_contact(
+    session: Session, act: Actor, member: MemberView, row: MemberRow, review: PeopleReview, about: str
+) -> None:
+    """Update a member whose contact signs."""
+    signer, row = review.signer, _with_signer(row, review)
+    if get_member_cells(row) != get_member_cells(member):
+        colleagues = review.copied if review.has_changes else None
+        update_member(session, act, member, row, colleagues=colleagues, contact_signs=True, about=about)
+    else:
+        people.replace_colleagues(
+            session,
+            act,
+            member_id=member.id,
+            people=review.copied,
+            contact_email=row.contact_email,
+            about=about,
+        )
+    if member.contact_email and not signer:
+        people.remove_person(session, act, member_id=member.id, email=member.contact_email, about=about)
+    if signer and not is_company_signer(session, member.id, signer.email):
+        appoint_signer(session, act, member.id, signer)
+
+
+def _apply_with_other_signer(
+    session: Session, act: Actor, member: MemberView, row: MemberRow, review: PeopleReview, about: str
+) -> None:
+    """Update a member whose contact does not sign."""
+    signer, contact, former = review.signer, review.contact, review.former_signer
+    if signer and not is_company_signer(session, member.id, signer.email):
+        people.choose_signer(session, act, member_id=member.id, person=signer, keep_copied=False)
+        member = registry.load_member(session, member.id)
+    row = people.with_contact(row, contact) if contact else row
+    if get_member_cells(row) != get_member_cells(member):
+        colleagues = review.copied if contact and contact == signer else None
+        update_member(
+            session, act, member, row, colleagues=colleagues, contact_signs=contact == signer, about=about
+        )
+    if former and former.role.value == "remove":
+        end_access(
+            session, act, member.id, former.person.email, pass_to_contact=contact == signer, about=about
+        )
+    if member.contact_email and not contact:
+        people.remove_person(session, act, member_id=member.id, email=member.contact_email, about=about)
+    if review.has_changes:  # The contact can be copied here, so only the signer is exempt.
+        email = signer.email if signer else ""
+        people.replace_colleagues(
+            session, act, member_id=member.id, people=review.copied, contact_email=email, about=about
+        )
