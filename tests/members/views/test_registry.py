@@ -171,7 +171,7 @@ def test_unchanged_companies_are_counted_and_can_be_opened(staff):
     lines = "Company,Email\nOtter Ltd,ida@otter.example"
     submit_preview(staff, preview_lines(staff, lines))
     page = preview_lines(staff, lines)
-    assert "Show 1 company with no changes" in page
+    assert "Show 1 company that is unchanged" in page
     assert 'name="person-2-0"' not in page
     assert 'name="person-2-0"' in submit_preview(staff, page, "/members/import", show_unchanged="1")
 
