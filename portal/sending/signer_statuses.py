@@ -9,6 +9,8 @@ from portal.core.digest import digest_of
 from portal.core.i18n.messages import msg
 from portal.lib.contacts.columns import ContactMatcher
 from portal.lib.contacts.reader import ContactTable
+from portal.lib.contacts.rows import ContactRow
+from portal.lib.spreadsheets.notices import Notice
 from portal.lib.tables.choices import Question
 from portal.lib.tables.headings import HeadingMatch
 from portal.lib.tables.report import SkippedRow
@@ -23,6 +25,17 @@ class SignersMatcher(ContactMatcher):
     ) -> list[list[HeadingMatch]]:
         """Also recognize a status column by its values."""
         return match_statuses(self, headings, samples, super().match_columns(headings, above, samples))
+
+
+def report_mixed_statuses(rows: Sequence[ContactRow]) -> list[Notice]:
+    """Point out several statuses that all pass for current, because one may be an unknown word for lapsed."""
+    statuses = {text.casefold(): text for row in rows if (text := row.values.get("status", ""))}
+    current = [*filter(looks_current, statuses.values())]
+    message = msg(
+        "The list includes people with different statuses (%(statuses)s). Remove anyone who should not sign.",
+        statuses=", ".join(current)[:200],
+    )
+    return [Notice("mixed-statuses", message)] if len(current) > 1 else []
 
 
 def skip_lapsed_rows(table: ContactTable, answers: Mapping[str, str]) -> ContactTable:

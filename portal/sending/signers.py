@@ -29,7 +29,7 @@ from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.schema import TableField, TableSchema
 from portal.members.registry.columns import READING_HEADINGS, STATUS_FIELD
-from portal.sending.signer_statuses import SignersMatcher, skip_lapsed_rows
+from portal.sending.signer_statuses import SignersMatcher, report_mixed_statuses, skip_lapsed_rows
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS
 
 MAX_SIGNERS: Final = 2_000
@@ -143,7 +143,11 @@ def read_signer_table(
         else:
             signers.append(signer)
     report = count_failures(table.report, len(errors))
-    notices = (*_check_column_order(signers, has_header=has_header), *_check_languages(table.rows))
+    notices = (
+        *_check_column_order(signers, has_header=has_header),
+        *_check_languages(table.rows),
+        *report_mixed_statuses(table.rows if has_preview else ()),
+    )
     report = replace(report, notices=(*report.notices, *notices))
     return ParsedSigners(tuple(signers), tuple(errors), report, table.text, rows)
 

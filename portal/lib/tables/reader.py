@@ -310,8 +310,9 @@ def _find_runs(blocks: Sequence[Block], selection: RowSelection) -> list[tuple[B
 def _slice_field(matcher: HeadingMatcher, grid: Grid, block: Block, key: str, rows: slice) -> Sequence[str]:
     positions = [position for position, field in enumerate(block.fields) if field == key]
     columns: list[Sequence[str]] = [grid.columns[position][rows] for position in positions]
-    if len(columns) > 1 and (combine := matcher.fields[key].combine):
-        return [combine(cells) for cells in zip(*columns, strict=True)]
+    if columns and (combine := matcher.fields[key].combine):
+        names = [get_row(grid, block.header)[position] for position in positions]
+        return [combine(names, cells) for cells in zip(*columns, strict=True)]
     if len(columns) > 1:
         headings = get_row(grid, block.header)
         columns = matcher.merge_columns([headings[position] for position in positions], columns)

@@ -32,8 +32,8 @@ class TableField:
     guess: bool = False
     repeats: bool = False
     confirm_guess: bool = False
-    combine: Callable[[Sequence[str]], str] | None = None
-    """Reduces a row's cells of a field that repeats to one value, instead of joining them."""
+    combine: Callable[[Sequence[str], Sequence[str]], str] | None = None
+    """Makes one value of the headings of the field's columns and a row's cells in them."""
 
 
 @dataclass(frozen=True)

@@ -255,10 +255,12 @@ def is_renamed(row: MemberRow, member: MemberView) -> bool:
     )
 
 
-def save_import_columns(session: Session, act: Actor, *, columns: Mapping[str, str | None]) -> None:
-    """Save the fields that the user chose, by heading, for the next members table."""
+def save_import_columns(
+    session: Session, act: Actor, *, columns: Mapping[str, str | None], header: tuple[str, ...] = ()
+) -> None:
+    """Save the fields that the user chose, by heading, for members tables with this *header* row."""
     require_permission(act, Permission.member_import)
-    save_columns(session, MEMBERS_SCHEMA.name, columns)
+    save_columns(session, MEMBERS_SCHEMA.name, columns, header)
 
 
 def import_members(

@@ -40,6 +40,11 @@ _STATUS_HEADING: Final = re.compile(
     r"(?i)(member(ship)?|company|account|contact|person|rep|user)?.?status(.?(detail|reason))?"
     r"|(会員|担当者|在籍)(ステータス|状態|状況|区分)"
 )
+_ENDED_HEADING: Final = re.compile(
+    r"(?i)(is.?|has.?|date.?)?"
+    r"(?P<status>archived|inactive|lapsed|left|resigned|dropped|suspended|cancell?ed|terminated|退会|休会|脱退)"
+    r"(.?(date|on|at)|(年月)?日|済み?|フラグ)?\??"
+)
 _ACTIVE_HEADING: Final = re.compile(r"(?i)(is.?)?(active|current)(.?member)?\??|在籍|有効")
 _COPIED_COLUMN: Final = re.compile(r"copied_(\d+)_(email|name|title|language)")
 _COPIED_PARTS: Final = ("email", "name", "title", "language")
@@ -60,9 +65,23 @@ def looks_current(status: str) -> bool:
     )
 
 
-def choose_status(statuses: Sequence[str]) -> str:
+def choose_status(headings: Sequence[str], cells: Sequence[str]) -> str:
     """Return the first of a row's statuses, such as the company's and the person's, that is not current."""
-    return min(filter(None, map(str.strip, statuses)), key=looks_current, default="")
+    statuses = map(_read_status, headings, map(str.strip, cells))
+    # No under "Archived" shows that the company still has someone, which an empty cell does not.
+    current = "Active" if "".join(headings).isascii() else "在籍"
+    return min(
+        filter(None, statuses), key=looks_current, default=current if any(map(_NO.fullmatch, cells)) else ""
+    )
+
+
+def _read_status(heading: str, text: str) -> str:
+    """Under a heading such as "Archived" or "Date left", a Yes or a date stands for the heading."""
+    if not (match := _ENDED_HEADING.fullmatch(heading)):
+        return text
+    return (
+        match["status"] if _YES.fullmatch(text) or re.search("[1-9]", text) or _ENDED.fullmatch(text) else ""
+    )
 
 
 def match_statuses(
@@ -78,9 +97,10 @@ def match_statuses(
         if known[position] or not values or matcher.is_ignored(heading):
             continue
         is_flag = _ACTIVE_HEADING.fullmatch(heading) and any(map(_NO.fullmatch, values))
+        is_end = _ENDED_HEADING.fullmatch(heading) and any(_read_status(heading, text) for text in values)
         may_be_status = not has_status or _STATUS_HEADING.fullmatch(heading)
-        if is_flag or (may_be_status and any(map(_ENDED.fullmatch, values))):
-            columns[position], has_status = [HeadingMatch(Exactness.exact, 99, "status")], True
+        if is_flag or is_end or (may_be_status and any(map(_ENDED.fullmatch, values))):
+            columns[position] = [HeadingMatch(Exactness.exact, 99, "status")]
     return columns
 
 

@@ -156,7 +156,7 @@ def _save_corrections(data: bytes | str, choices: ImportChoices, report: ImportR
         if key != default
     }
     columns = get_chosen_columns(report, replace(choices, columns=corrections))
-    db.run(members.save_import_columns, act, columns=columns)
+    db.run(members.save_import_columns, act, columns=columns, header=report.header_cells)
 
 
 def _read_decisions() -> Decisions:

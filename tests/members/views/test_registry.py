@@ -210,8 +210,10 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
     send(303, page, "/members/import/confirm")
     assert "Étoile Films" in staff.get("/members")
     saved = db.read(lambda session, _: members.get_saved_columns(session, "members"), system_actor(NOW))
-    assert saved == {"rightsholder": "name_en"}
-    data = b"Rights holder\nLune Films\n"
+    assert [*saved.values()] == ["name_en"]
+    data = b"Rights holder,contact_email,Country\nLune Films,,FR\n"
+    assert "Lune Films" in send(200, send(422), **{"answer-0": "0"})
+    data = b"Rights holder,contact_email\nLune Films,\n"
     assert "Lune Films" in send(200)
 
 
