@@ -18,7 +18,7 @@ from portal.lib.spreadsheets.encodings import ENCODING_LABELS
 from portal.lib.spreadsheets.table import ReadOptions
 from portal.lib.spreadsheets.workbook_reader import SHEET_SEPARATOR
 from portal.lib.tables.choices import ImportChoices, Question
-from portal.lib.tables.column_question import pop_answered_columns
+from portal.lib.tables.column_question import MISSING_COLUMN, pop_answered_columns
 from portal.lib.tables.report import ImportReport, SkippedRow
 from portal.lib.tables.schema import TableSchema
 from portal.lib.tables.serialization import choices_from_json, choices_to_json
@@ -123,8 +123,8 @@ class ImportPreview:
 
     @staticmethod
     def is_long(question: Question) -> bool:
-        """Return True if *question* has so many options that they are collapsed."""
-        return len(question.options) > _MAX_BUTTONS
+        """Return True if an optional *question* has so many options that they are collapsed."""
+        return len(question.options) > _MAX_BUTTONS and not question.key.startswith(MISSING_COLUMN)
 
     def get_examples(self, position: int) -> list[str]:
         """Return the first values of the column at *position*."""

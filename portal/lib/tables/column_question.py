@@ -9,7 +9,7 @@ from portal.core.i18n.messages import msg
 from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.reader import MappedTable
 
-_PREFIX: Final = "missing-column:"
+MISSING_COLUMN: Final = "missing-column:"
 
 
 def ask_for_company(table: MappedTable, key: str, choices: ImportChoices) -> tuple[Question, ...]:
@@ -22,11 +22,15 @@ def ask_for_company(table: MappedTable, key: str, choices: ImportChoices) -> tup
         if text := next((text for text in values if any(map(str.isalpha, text)) and "@" not in text), ""):
             label = msg("%(column)s: “%(text)s”", column=heading[:40] or position + 1, text=text[:30])
             options.append((str(position), label))
-    question = Question(_PREFIX + key, msg("Which column has the company names?"), tuple(options))
+    question = Question(MISSING_COLUMN + key, msg("Which column has the company names?"), tuple(options))
     return (question,) if options else ()
 
 
 def pop_answered_columns(answers: dict[str, str], columns: Mapping[int, str | None]) -> dict[int, str]:
     """Remove the answer to that question from *answers*, and return its field by position."""
-    keys = {answers.pop(name): name.removeprefix(_PREFIX) for name in [*answers] if name.startswith(_PREFIX)}
+    keys = {
+        answers.pop(name): name.removeprefix(MISSING_COLUMN)
+        for name in [*answers]
+        if name.startswith(MISSING_COLUMN)
+    }
     return {position: keys[str(position)] for position in columns if str(position) in keys}
