@@ -188,6 +188,11 @@ _FIELDS: Final = (
     ),
     STATUS_FIELD,
     TableField(
+        "contact_status", msg("Contact status"),
+        ("contact status", "person status", "user status", "rep status", "contact active", "担当者ステータス",
+         "担当者のステータス", "担当者状態", "担当者状況"),
+    ),
+    TableField(
         "contact_mark", msg("Signs or is copied"), ("signs or is copied", "contact type", "署名者・CCの別"),
         repeats=True,
     ),

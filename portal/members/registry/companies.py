@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -29,6 +29,7 @@ class SheetCompany:
 
     ``people`` has everyone with an address and their marks, and ``copied`` those from columns of copies.
     ``differences`` has the first two values of each detail of the company on which its rows disagree.
+    ``statuses`` may be about the company or each row's person, and ``contact_statuses`` only the person.
     """
 
     line: int
@@ -42,6 +43,7 @@ class SheetCompany:
     _contact: Mapping[str, str] = field(default_factory=dict)
     _contact_rank: tuple[bool, bool, Mark] | None = None
     differences: dict[str, tuple[str, str]] = field(default_factory=dict)
+    contact_statuses: list[str] = field(default_factory=list)
     _row_people: list[CompanyPerson] = field(default_factory=list)
 
     @property
@@ -55,7 +57,9 @@ class SheetCompany:
         kept = {"country", "contact_language"}
         return frozenset(key for key, text in self.values.items() if text or key not in kept)
 
-    def add_row(self, line: int, values: Mapping[str, str], mark: Mark, status: str) -> None:
+    def add_row(
+        self, line: int, values: Mapping[str, str], mark: Mark, status: str, contact_status: str = ""
+    ) -> None:
         """Add a row's person, and fill the company's empty cells from it."""
         for key in _COMPANY_DETAILS:
             first, text = self.values.get(key), values.get(key)
@@ -63,6 +67,7 @@ class SheetCompany:
                 self.differences.setdefault(key, (first, text))
         self.values |= {key: text for key, text in values.items() if not self.values.get(key)}
         self.statuses.append(status)
+        self.contact_statuses.append(contact_status)
         self.codes |= {values.get("slug", "")} - {""}
         self.lines.append(line)
         person = CompanyPerson(
@@ -71,7 +76,7 @@ class SheetCompany:
         self._row_people.append(person)
         if mark is Mark.none and "accounts payable" in f"{person.name} {person.title}".casefold():
             mark = Mark.billing
-        rank = not person.email, not looks_current(status), mark
+        rank = not person.email, not (looks_current(status) and looks_current(contact_status)), mark
         is_contact = self._contact_rank is None or rank < self._contact_rank
         if is_contact:
             self._contact_rank, self.contact_line, self._contact = rank, line, values
@@ -80,18 +85,14 @@ class SheetCompany:
         if person.email:
             self.people.insert(0 if is_contact else len(self.people), (mark, person))
 
-    def list_statuses(self, person: CompanyPerson) -> list[str]:
-        """Return the statuses in the rows that have the person's address, or their name and no address."""
-        return [
-            status
-            for one, status in zip(self._row_people, self.statuses, strict=False)
-            if status
-            and (
-                address_key(one.email) == address_key(person.email)
-                if one.email
-                else one.name == person.name != ""
-            )
+    def find_lapsed_status(self, person: CompanyPerson, lapsed: Collection[str]) -> str:
+        """Return the person's status if it is among *lapsed* in each of their rows that has a status."""
+        found = [
+            next((status for status in statuses if status in lapsed), "")
+            for one, *statuses in zip(self._row_people, self.contact_statuses, self.statuses, strict=False)
+            if any(statuses) and _is_same_person(one, person)
         ]
+        return found[0] if found and all(found) else ""
 
     def add_copied(self, cell: str) -> list[LazyMessage]:
         """Add the people in a cell of the field ``copied``, and return a warning for each invalid one."""
@@ -148,6 +149,11 @@ class CompanyList:
         if not self._one_per_row:
             self._seen[_get_name_key(row)] = company
         return company
+
+
+def _is_same_person(row: CompanyPerson, person: CompanyPerson) -> bool:
+    """Compare by address, or by name if the row has none, as may happen once someone has left."""
+    return address_key(row.email) == address_key(person.email) if row.email else row.name == person.name != ""
 
 
 def _get_name_key(row: MemberRow) -> tuple[str, str]:

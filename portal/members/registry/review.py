@@ -93,7 +93,10 @@ class CompanyReview:
     def needs_check(self) -> bool:
         """Whether staff should look at it. A lapsed company that is not a member needs no decision."""
         if self.lapsed_status and self.outcome == "out":
-            return self.may_leave
+            # Its people have statuses of their own only if some rows have none.
+            return self.may_leave or (
+                not self.member and any(one.lapsed_status for one in self.people.entries)
+            )
         return bool(self.notes or self.people.error)
 
     @property
@@ -233,7 +236,8 @@ class _Reviewer:
         companies = comparison.parsed.companies
         self.statuses = {
             status: decisions.statuses.get(status, looks_current(status))
-            for status in dict.fromkeys(status for company in companies for status in company.statuses)
+            for company in companies
+            for status in (*company.statuses, *company.contact_statuses)
             if status
         }
         self._lapsed = {status for status, is_current in self.statuses.items() if not is_current}

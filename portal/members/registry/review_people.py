@@ -199,9 +199,9 @@ class _Roster:
         """Find who is not current. If no row is, the status is the company's, and removes nobody."""
         people = {key: person for key, (_, person) in self.sheet.items()} | self.stored
         self.lapsed = {
-            key: statuses[0]
+            key: status
             for key, person in (people.items() if lapsed_statuses else ())
-            if (statuses := company.list_statuses(person)) and all(one in lapsed_statuses for one in statuses)
+            if (status := company.find_lapsed_status(person, lapsed_statuses))
         }
         is_company_status = all(status in lapsed_statuses for status in company.statuses)
         self._leaving = set() if is_company_status else self.lapsed.keys() & self.stored.keys()
@@ -269,6 +269,8 @@ class _Roster:
             for key, person in self.stored.items()
             if key in self._leaving
         ]
+        if self._signer_key in self._leaving and not self.proposed_signer:
+            notes.append(msg("The file has nobody who could sign instead."))
         if self._signer_key not in {"", self.proposed_signer, *self._leaving}:
             email = self.stored[self._signer_key].email
             notes.append(msg("The sheet names another signer. Check what happens to %(email)s.", email=email))

@@ -134,7 +134,7 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
     entries = ((*entry, None) for entry in table.iter_rows()) if is_export else iter_member_cells(table)
     parsed = cells.ParsedRow()
     for index, (line, texts, address_warning) in enumerate(entries):
-        status, mark, copied = (texts.pop(key, "") for key in ("status", "contact_mark", "copied"))
+        notes = {key: texts.pop(key, "") for key in ("status", "contact_status", "contact_mark", "copied")}
         if issue := table.row_errors.get(index):
             problems.append(
                 FieldError(f"line {line}" + (issue.column and f", column {issue.column}"), issue.message)
@@ -161,11 +161,34 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
         else:
             company = found.find_or_add(line, row)
             used[line] = company, ", ".join(filter(None, texts.values()))
-            role = read_mark(mark, table.heading("contact_mark"))
-            company.add_row(line, parsed.values, role, cells.clean_cell("status", status))
-            issues = [*parsed.warnings.items(), *(("copied", text) for text in company.add_copied(copied))]
-            warnings += [CellIssue(line, table.heading(key), message) for key, message in issues]
-    unused += [
+            warnings += _add_row(table, company, line, parsed, notes)
+    unused += _list_further_people(used)
+    found.drop_personal_codes()
+    report = table.build_report(
+        failed=len(table.lines) - len(found.companies) - len(unused),
+        warnings=warnings,
+        notices=report_missing_readings(company.row for company in found.companies),
+        questions=questions,
+    )
+    skipped = tuple(sorted((*report.skipped, *unused), key=lambda row: row.line))
+    return _build_file(
+        found.companies, problems, replace(report, imported=len(found.companies), skipped=skipped)
+    )
+
+
+def _add_row(
+    table: MappedTable, company: SheetCompany, line: int, parsed: cells.ParsedRow, notes: Mapping[str, str]
+) -> list[CellIssue]:
+    """Add a valid row to its company, and return its warnings. *notes* are the cells that are not stored."""
+    mark = read_mark(notes["contact_mark"], table.heading("contact_mark"))
+    statuses = (cells.clean_cell(key, notes[key]) for key in ("status", "contact_status"))
+    company.add_row(line, parsed.values, mark, *statuses)
+    issues = [*parsed.warnings.items(), *(("copied", text) for text in company.add_copied(notes["copied"]))]
+    return [CellIssue(line, table.heading(key), message) for key, message in issues]
+
+
+def _list_further_people(used: Mapping[int, tuple[SheetCompany, str]]) -> list[SkippedRow]:
+    return [
         SkippedRow(
             line,
             msg("A member has one contact. The one on line %(line)s is used.", line=company.contact_line),
@@ -174,24 +197,18 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
         for line, (company, text) in used.items()
         if line != company.contact_line
     ]
-    found.drop_personal_codes()
-    companies = tuple(found.companies)
-    rows = tuple(company.row for company in companies)
-    report = table.build_report(
-        failed=len(table.lines) - len(rows) - len(unused),
-        warnings=warnings,
-        notices=report_missing_readings(rows),
-        questions=questions,
-    )
-    skipped = tuple(sorted((*report.skipped, *unused), key=lambda row: row.line))
-    report = replace(report, imported=len(rows), skipped=skipped)
+
+
+def _build_file(
+    companies: Sequence[SheetCompany], problems: Sequence[FieldError], report: ImportReport
+) -> ParsedMembersFile:
     return ParsedMembersFile(
-        rows,
+        tuple(company.row for company in companies),
         tuple(company.line for company in companies),
         tuple(problems),
         report=report,
         specified=tuple(company.specified for company in companies),
-        companies=companies,
+        companies=tuple(companies),
     )
 
 

@@ -475,3 +475,11 @@ def test_review_is_not_stored_after_the_registry_has_changed():
     db.run(store_review, STAFF, review=review, shown=review.digest)
     with pytest.raises(StaleDataError):
         db.run(store_review, STAFF, review=review, shown=review.digest)
+
+
+def test_status_of_the_only_person_does_not_end_a_current_membership():
+    load(OTTER)
+    load(
+        f"{HEAD},Status,Contact status\nOtter Films Ltd,Ida Voss,{IDA},Active,Inactive", proposes_leaving=True
+    )
+    assert otter_people() == ("", [], [IDA])
