@@ -26,6 +26,7 @@ from portal.notifications.inbox import read_inbox_message
 from portal.rehearsal import demo, demo_letter, scenario
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
+from portal.web.form_recovery import MAX_SAVED_FORM_BYTES
 from portal.web.forms import Form
 from portal.web.installation import current_installation
 from portal.web.local_access import is_demo_available
@@ -83,7 +84,7 @@ def get_demo_password() -> str | None:
     return scenario.PASSWORD if is_demo_user else None
 
 
-@public(bp, "/sign-in/demo", methods=["POST"])
+@public(bp, "/sign-in/demo", methods=["POST"], most_bytes=MAX_SAVED_FORM_BYTES)
 def sign_in() -> ResponseReturnValue:
     """Sign in as the chosen demo user."""
     user = next((user for user in list_demo_users() if user.email == request.form.get("user")), None)

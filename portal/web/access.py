@@ -28,6 +28,7 @@ from portal.web.installation import current_settings
 
 View = TypeVar("View", bound=Callable[..., ResponseReturnValue])
 PUBLIC = "public"
+_MAX_PUBLIC_BYTES = 256 << 10  # About 29,000 Japanese characters, once they are URL-encoded.
 PROBE_ENDPOINTS = frozenset({"healthz", "readyz", "metrics"})
 """Monitoring endpoints. They are exempt from the Host check because probes address each node directly."""
 
@@ -51,8 +52,9 @@ def route(
 def public(
     bp: Blueprint, rule: str, methods: Sequence[str] = ("GET",), *, most_bytes: int | None = None
 ) -> Callable[[View], View]:
-    """Register a view that requires no sign-in. *most_bytes* lowers its request body size limit."""
-    return _make_route_decorator(bp, rule, PUBLIC, methods, most_bytes)
+    """Register a view that requires no sign-in. *most_bytes* replaces its body size limit of 256 KiB."""
+    max_bytes = _MAX_PUBLIC_BYTES if most_bytes is None else most_bytes
+    return _make_route_decorator(bp, rule, PUBLIC, methods, max_bytes)
 
 
 def _make_route_decorator(

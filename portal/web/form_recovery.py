@@ -50,6 +50,8 @@ _ID_OR_DIGEST: Final = re.compile(r"(?:sha256:)?[0-9a-f]{32,64}")
 _CHOICE_CODE: Final = re.compile(r"[a-z_]+|1")
 """What a checkbox, an option or a button submits. It means nothing without its label."""
 _MAX_AGE_HOURS: Final = 12
+MAX_SAVED_FORM_BYTES: Final = 8 << 20
+"""The size limit of a public form that can carry a `SavedForm`, such as a whole letter or works list."""
 
 View = TypeVar("View", bound=Callable[..., object])
 

@@ -225,6 +225,8 @@ def handle_http_error(error: HTTPException) -> ResponseReturnValue:
         return error.get_response()  # A redirect raised by Werkzeug.
     view = current_app.view_functions.get(request.endpoint or "")
     advice = getattr(view, "too_large", None) if status == 413 else None
+    if status == 413 and request.mimetype == "application/x-www-form-urlencoded":
+        advice = msg("This form contains too much text. Go back, shorten it and try again.")
     message = advice or _HTTP_ERROR_MESSAGES.get(status, _HTTP_ERROR_MESSAGES[400])
     response = current_app.make_response(_build_error_response(status, "http", message))
     if isinstance(error, MethodNotAllowed):

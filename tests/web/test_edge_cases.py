@@ -265,6 +265,19 @@ def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
     assert concurrency == [1, 1]
 
 
+def test_public_forms_are_small_unless_they_carry_an_interrupted_form(minimal_app):
+    client = minimal_app.test_client()
+    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
+    assert client.post("/language", data={"csrf_token": token, "text": "あ" * 20_000}).status_code == 303
+    large = {"csrf_token": token, "kept": "a" * 300_000}
+    response = client.post("/reset", data=large)
+    assert response.status_code == 413
+    assert "too much text" in response.text
+    for path in ("/sign-in", "/sign-in/second", "/sign-in/passkey", "/sign-in/code", "/sign/x/resume"):
+        assert client.post(path, data=large).status_code != 413, path
+    assert client.post("/sign-in", data={"email": "%" * 3_000_000}).status_code == 413
+
+
 def test_public_verification_upload_has_lower_size_limit(minimal_app, monkeypatch):
     monkeypatch.setattr(minimal_app.view_functions["letters.verify"], "most_bytes", 100_000)
     client = minimal_app.test_client()

@@ -48,7 +48,13 @@ from portal.web.context import (
     reset_language,
     store_session_token,
 )
-from portal.web.form_recovery import SavedForm, capture_form, get_return_path, load_saved_form
+from portal.web.form_recovery import (
+    MAX_SAVED_FORM_BYTES,
+    SavedForm,
+    capture_form,
+    get_return_path,
+    load_saved_form,
+)
 from portal.web.forms import SEAT_FIELD
 from portal.web.hooks import get_hooks
 from portal.web.parameters import validate_local_path
@@ -108,7 +114,7 @@ def finish_sign_in(entered: identity.SessionGrant, form: Any) -> ResponseReturnV
     return redirect(target, 303)
 
 
-@public(bp, "/sign-in", methods=["GET", "POST"])
+@public(bp, "/sign-in", methods=["GET", "POST"], most_bytes=MAX_SAVED_FORM_BYTES)
 def sign_in() -> ResponseReturnValue:
     """Sign in with an email address and password, then prompt for a second factor if there is one."""
     if current_user.is_authenticated and request.method == "GET":
@@ -166,7 +172,7 @@ def _render_second_step(
     )
 
 
-@public(bp, "/sign-in/second", methods=["POST"])
+@public(bp, "/sign-in/second", methods=["POST"], most_bytes=MAX_SAVED_FORM_BYTES)
 def second() -> ResponseReturnValue:
     """Verify the second factor after a correct password. No session exists until this succeeds."""
     form, act, failure = SecondFactorForm(), current_actor(), None
@@ -216,7 +222,7 @@ def attach_second_factor_error(form: SecondFactorForm, error: PortalError) -> Po
 # --- Passkeys ---
 
 
-@public(bp, "/sign-in/passkey", methods=["POST"])
+@public(bp, "/sign-in/passkey", methods=["POST"], most_bytes=MAX_SAVED_FORM_BYTES)
 def passkey() -> ResponseReturnValue:
     """Sign in with a passkey, which also identifies the user."""
     form = PasskeyForm()

@@ -21,7 +21,7 @@ from portal.web import code_sessions
 from portal.web.access import PUBLIC, get_endpoint_access, public
 from portal.web.context import current_actor
 from portal.web.csrf import needs_emailed_code
-from portal.web.form_recovery import capture_form, get_return_path
+from portal.web.form_recovery import MAX_SAVED_FORM_BYTES, capture_form, get_return_path
 from portal.web.forms import SEAT_FIELD
 from portal.web.hooks import get_hooks
 from portal.web.parameters import validate_local_path
@@ -56,7 +56,7 @@ def offer_new_code() -> ResponseReturnValue | None:
     return render_template(form.template, link=link_view, token=token, form=form, is_unsent=True)
 
 
-@public(bp, "/sign/<token>/resume", ("POST",))
+@public(bp, "/sign/<token>/resume", ("POST",), most_bytes=MAX_SAVED_FORM_BYTES)
 @needs_emailed_code
 @with_link
 def link_resume(opened: LinkView, token: str) -> ResponseReturnValue:

@@ -23,6 +23,7 @@ from portal.web.access import public
 from portal.web.context import current_actor
 from portal.web.csrf import needs_emailed_code
 from portal.web.form_errors import to_form_errors
+from portal.web.form_recovery import MAX_SAVED_FORM_BYTES
 from portal.web.parameters import validate_local_path
 from portal.web.responses import add_retry_after
 
@@ -49,7 +50,7 @@ def _awaits_code() -> bool:
     return waiting_forms.has_form(_FORM_KEY)
 
 
-@public(bp, "/sign-in/code", ("GET", "POST"))
+@public(bp, "/sign-in/code", ("GET", "POST"), most_bytes=MAX_SAVED_FORM_BYTES)
 @needs_emailed_code
 def sign_in_code() -> ResponseReturnValue:
     """Email a code, or check it and continue to Your letters, the requested page or an interrupted form."""
