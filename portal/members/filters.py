@@ -12,18 +12,20 @@ from portal.members.dto import MemberView
 from portal.members.invitations.overview import JoinState
 from portal.members.names import OrderRule, sort_members
 from portal.web.components.tables import TableColumn, TableFilter, TableQuery, TableSpec, sort_rows
+from portal.web.jinja.filters import format_country
 
 SIGNATORY_LABELS: Final[Mapping[str, LazyMessage]] = {
     "yes": msg("Has a signer"),
     "no": msg("No signer yet"),
 }
 JOIN_STATE_LABELS: Final[Mapping[str, LazyMessage]] = {
-    JoinState.not_invited: msg("Not invited"),
+    JoinState.joined: msg("Joined"),
     JoinState.invited: msg("Invited to join"),
     JoinState.failed: msg("Email failed"),
     JoinState.expired: msg("Expired"),
     JoinState.declined: msg("Invitation declined"),
-    JoinState.joined: msg("Joined"),
+    JoinState.redirected: msg("Colleague suggested"),
+    JoinState.not_invited: msg("Not invited"),
 }
 
 
@@ -34,9 +36,8 @@ def build_member_table_spec(
     return TableSpec(
         columns=(
             TableColumn("name", msg("Member")),
-            TableColumn("contact", msg("Contact person"), sorts=False),
-            TableColumn("invitation", msg("Invitation"), sorts=False),
             TableColumn("signatory", msg("Signer"), sorts=False),
+            TableColumn("invitation", msg("Invitation"), sorts=False),
             TableColumn("category", msg("Category")),
             TableColumn("country", msg("Country")),
             TableColumn("weight", msg("Voting weight"), numeric=True, falls=True),
@@ -51,7 +52,7 @@ def build_member_table_spec(
                 msg("Category"),
                 tuple((category, get_category_label(category)) for category in categories),
             ),
-            TableFilter("country", msg("Country"), tuple((country, country) for country in countries)),
+            TableFilter("country", msg("Country"), tuple((code, format_country(code)) for code in countries)),
             TableFilter("signatory", msg("Signer"), tuple(SIGNATORY_LABELS.items())),
         ),
         text=msg("Search by name, phonetic name or code") if with_readings else msg("Search by name or code"),

@@ -80,6 +80,7 @@ LAYOUT_CLASSES = {
         "choice-row",
         "choice-line",
         "actions",
+        "row-links",
         "filter",
         "search",
         "num",

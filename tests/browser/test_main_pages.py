@@ -1,9 +1,12 @@
 """The main pages and the style guide meet every browser rule in both languages. The soak checks all pages."""
 
+from collections.abc import Iterator
+
 import pytest
+from playwright.sync_api import expect
 
 from tests.browser.checks import PageChecks
-from tests.browser.site import site
+from tests.browser.site import Site, site
 from tests.browser.test_rendering import SAMPLE
 from tests.browser.walk import WalkResult, open_walker
 
@@ -19,18 +22,38 @@ PAGES = (
 
 
 @pytest.fixture(scope="module")
-def walks(browser, axe_source, tmp_path_factory) -> dict[str, WalkResult]:
+def portal(tmp_path_factory) -> Iterator[Site]:
+    with site("in the vote", tmp_path_factory.mktemp("main-pages")) as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def walks(browser, axe_source, portal) -> dict[str, WalkResult]:
     walks = {}
-    with site("in the vote", tmp_path_factory.mktemp("main-pages")) as portal:
-        for language in ("en", "ja"):
-            result = walks[language] = WalkResult(portal.state)
-            for name, pattern in PAGES:
-                with open_walker(
-                    browser, portal, result, portal.visitors[name], language, axe_source
-                ) as walker:
-                    walker.visit(portal.path(pattern))
-            assert result.statuses == {200}
+    for language in ("en", "ja"):
+        result = walks[language] = WalkResult(portal.state)
+        for name, pattern in PAGES:
+            with open_walker(browser, portal, result, portal.visitors[name], language, axe_source) as walker:
+                walker.visit(portal.path(pattern))
+        assert result.statuses == {200}
     return walks
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_six_members_fit_on_a_laptop_with_no_address_broken(browser, portal, language) -> None:
+    with portal.context(browser, portal.visitors["sakura"], language) as context:
+        page = context.new_page()
+        page.set_viewport_size({"width": 1280, "height": 800})
+        page.goto(f"{portal.url}/members")
+        expect(page.locator("tbody tr").nth(5)).to_be_in_viewport(ratio=1)
+        line_counts = (
+            page.locator("tbody")
+            .get_by_text("@")
+            .evaluate_all(
+                "all => all.map(one => Math.round(one.offsetHeight / parseFloat(getComputedStyle(one).lineHeight)))"
+            )
+        )
+        assert set(line_counts) == {1}
 
 
 class TestMainPages(PageChecks):

@@ -142,7 +142,7 @@ def invite_officer(sakura: Person, makoto: Person) -> None:
     sakura.picks("Email language", "English")
     sakura.enters_password()
     sakura.clicks("Send invitation")
-    sakura.sees(f"Invitation sent to {makoto.email}.", "Awaiting reply")
+    sakura.sees(f"Invitation sent to {makoto.email}.", "Invited to join")
 
 
 def accept_officer_invitation(makoto: Person) -> None:

@@ -86,7 +86,7 @@ def test_only_a_correct_code_from_a_link_counts_as_joining(app, office, acme):
     visitor.enter_code("Confirm and sign")
     status = get_status(office, acme)
     assert (status.main.state, status.other_invitations) == (JoinState.joined, ())
-    assert "Awaiting reply" not in Site(app, office).get(office.staff, f"/members/{acme}")
+    assert "Invited to join" not in Site(app, office).get(office.staff, f"/members/{acme}")
 
 
 def test_sign_in_code_counts_as_joining(app, office, acme):

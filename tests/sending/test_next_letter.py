@@ -122,11 +122,11 @@ def test_replaced_signer_does_not_return_through_an_older_case(office_on_each_da
     assert list_emails(copy(office)) == {"legal@acme.example"}
 
 
-def test_imported_title_is_shown_in_members_and_does_not_pass_to_successor(site, office):
+def test_imported_title_is_shown_on_company_page_and_does_not_pass_to_successor(site, office):
     office.send(TITLED)
     acme = office.members["Acme, Inc."]
-    for path in ("/members?signatory=yes", f"/members/{acme}"):
-        assert "Head of Rights" in site.get(office.staff, path)
+    assert acme in site.get(office.staff, "/members?signatory=yes")
+    assert "Head of Rights" in site.get(office.staff, f"/members/{acme}")
     assert appoint(office, "Bob Ray", JANE).title == ""
     assert db.fetch(get_current_signers, None)[acme].title == ""
     table = SignerTable()

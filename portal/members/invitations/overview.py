@@ -29,6 +29,7 @@ class JoinState(StrEnum):
     failed = "failed"
     expired = "expired"
     declined = "declined"
+    redirected = "redirected"
     joined = "joined"
 
 
@@ -62,6 +63,14 @@ class JoinStatus:
     def is_about_contact(self) -> bool:
         """Whether ``main`` describes the contact."""
         return address_key(self.main.email) == address_key(self.contact_email)
+
+    @property
+    def people(self) -> list[_Progress]:
+        """Everyone whose state Members shows: ``main``, other invitees and a contact who was not invited."""
+        people = [self.main, *self.other_invitations]
+        if self.contact_email and not self.is_about_contact:
+            people.append(_Progress(JoinState.not_invited, self.contact_email))
+        return people
 
     @property
     def needs_invitation(self) -> bool:
@@ -98,7 +107,7 @@ def _choose_main(people: Sequence[_Progress], contact_email: str) -> _Progress:
     for person in people:
         if address_key(person.email) == address_key(contact_email):
             return person
-    colleagues = (person for person in people if person.state is not JoinState.declined)
+    colleagues = (person for person in people if person.is_pending or person.state is JoinState.joined)
     return next(colleagues, _Progress(JoinState.not_invited, contact_email))
 
 
@@ -130,7 +139,7 @@ def _load_progress(session: Session, at: datetime) -> defaultdict[str | None, li
 
 def _get_state(invitation: Any, at: datetime) -> JoinState:
     if invitation.state is not InvitationState.pending:
-        return JoinState.declined
+        return JoinState(invitation.state.value)
     if invitation.message_state in {"bounced", "failed"}:
         return JoinState.failed
     return JoinState.expired if at >= invitation.expires_at else JoinState.invited

@@ -8,6 +8,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.ids import new_id
 from portal.identity.people.email_addresses import address_key
 from portal.members.models import Appointee, FormerSigner, Member
@@ -55,6 +56,7 @@ def move_signer_status(session: Session, member: Member, former_email: str) -> N
         session.execute(sa.delete(FormerSigner).filter_by(member_id=member.id, email_key=key))
 
 
+@db.cached_query
 def map_former_signers(session: Session) -> dict[tuple[str, str], str]:
     """Return the time-ordered id of each address's last dismissal, by member id and `address_key`."""
     rows = session.scalars(sa.select(FormerSigner).order_by(FormerSigner.id))

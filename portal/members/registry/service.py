@@ -433,9 +433,17 @@ def uses_member_weights(session: Session) -> bool:
     return any(row.weight != 1 for row in _select_categories_and_countries(session))
 
 
+def members_differ_in(session: Session, field: str) -> bool:
+    """Return True if current members differ in ``category`` or ``country``. The caller checks access."""
+    return len({getattr(row, field) for row in _select_categories_and_countries(session) if row.current}) > 1
+
+
 @db.prepared_query
 def _select_categories_and_countries() -> sa.Executable:
-    return sa.select(Member.category, Member.country, Member.weight).where(~Member.is_supporter).distinct()
+    query = sa.select(
+        Member.category, Member.country, Member.weight, Member.left_at.is_(None).label("current")
+    )
+    return query.where(~Member.is_supporter).distinct()
 
 
 # --- Lookups for other packages ---

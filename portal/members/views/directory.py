@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Collection
 from dataclasses import replace
 
 from flask import render_template, request
@@ -10,18 +11,19 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.identity.people.email_addresses import address_key
 from portal.members import filters
 from portal.members import service as members
-from portal.members.invitations.overview import get_join_statuses
+from portal.members.invitations.overview import JoinState, get_join_statuses
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.names import get_order_rule_for_language
+from portal.members.people.appointments import map_former_signers
 from portal.members.people.colleagues import list_colleagues
-from portal.members.people.service import get_contact
 from portal.members.people.signers import get_company_signers
 from portal.members.registry import ordering
-from portal.members.registry.service import uses_member_weights
+from portal.members.registry.service import members_differ_in, uses_member_weights
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.components import tables
@@ -30,51 +32,76 @@ from portal.web.context import current_actor, current_language
 from portal.web.layout import shows_japanese
 from portal.web.responses import make_download_response
 
+bp.add_app_template_global(lambda state: filters.JOIN_STATE_LABELS[state], "join_state_label")
+
 
 @route(bp, "/members", Permission.member_read)
 def index() -> ResponseReturnValue:
-    """List members with their contacts and invitations, and any company names that await a decision."""
+    """List members with their signers and invitations, and any company names that await a decision."""
     act = current_actor()
     table = _get_table(act)
-    page = _load_page(act, table)
     statuses = db.read(get_join_statuses, act)
-    rows = [member for member in page.rows if member.id in statuses]  # One may have just been merged.
-    ids = [member.id for member in rows]
-    signers = db.fetch(get_company_signers, ids)
-    signatories = db.read(members.find_members_with_signatory, act, member_ids=ids)
-    has_other_signer = any(signers.get(member.id) != get_contact(member) for member in rows)
+    # A member that has just been added has no status.
+    states = {key: statuses[key].main.state for key in _list_ids_in_any_state(act, table) if key in statuses}
+    chosen = table.wanted.get_filter("invitation")
+    page = tables.paginate_rows(
+        table.spec, table.wanted, [key for key, state in states.items() if not chosen or state == chosen]
+    )
+    views = db.fetch(members.load_members, page.rows)
+    # A member can lack a signer only if it has no contact, or if a signer was dismissed.
+    dismissed = {key for key, _address in db.fetch(map_former_signers)}
+    uncertain = {key for key, status in statuses.items() if key in dismissed or not status.contact_email}
+    signers = db.fetch(get_company_signers, uncertain.union(page.rows))
     is_strict = not db.fetch(can_join_without_account)
-    is_used = {
-        "actions": act.may(Permission.member_edit),
-        "signatory": is_strict or has_other_signer,
-        "category": bool(db.read(members.list_member_categories, act)),
-        "country": len(db.read(members.list_member_countries, act)) > 1,
-        "weight": db.fetch(uses_member_weights),
-        "reading": current_language() == "ja" and any(member.reading for member in rows),
-    }
+    signers_differ = 0 < len(uncertain - signers.keys()) < len(statuses)
     return render_template(
         "members/index.html",
-        members=rows,
-        table=_hide_unused(table.with_page(page), is_used),
+        members=[views[key] for key in page.rows],
+        table=_hide_unused(act, table.with_page(page), signers_differ=signers_differ),
+        counts=_count_states(table, states.values()),
         statuses=statuses,
-        state_labels=filters.JOIN_STATE_LABELS,
         has_uninvited=any(status.needs_invitation for status in statuses.values()),
         signers=signers,
-        copied={key: len(people) for key, people in db.fetch(list_colleagues, ids).items()},
-        signatories=signatories,
+        copied={key: len(people) for key, people in db.fetch(list_colleagues, page.rows).items()},
+        signatories=db.read(members.find_members_with_signatory, act, member_ids=page.rows),
         is_strict=is_strict,
+        address_key=address_key,
         can=get_allowed_actions(),
     )
 
 
-def _hide_unused(table: TableListing, is_used: Mapping[str, bool]) -> TableListing:
-    """Remove the unused columns and their filters, except those by which the URL sorts or filters."""
+def _count_states(
+    table: TableListing, states: Collection[JoinState]
+) -> list[tuple[LazyMessage, int, str, bool]]:
+    """Return (label, count, URL, is chosen) for all members, and for each state that occurs or is chosen."""
+    counts = Counter[str](states)
+    counts[""] = len(states)
+    chosen = table.wanted.get_filter("invitation") or ""
+    return [
+        (label, counts[state], table.build_url(_choose_state(table.wanted, state)), state == chosen)
+        for state, label in {"": msg("All"), **filters.JOIN_STATE_LABELS}.items()
+        if counts[state] or state == chosen
+    ]
+
+
+def _choose_state(query: tables.TableQuery, state: str) -> tables.TableQuery:
+    """Return the first page of *query* for an invitation state, or for every state if *state* is empty."""
+    chosen = {**query.chosen, "invitation": state}
+    return replace(query, chosen={name: value for name, value in chosen.items() if value}, page=1)
+
+
+def _hide_unused(act: Actor, table: TableListing, *, signers_differ: bool) -> TableListing:
+    """Remove the columns and filters that tell no members apart, unless the URL sorts or filters by them."""
+    is_used = {
+        "actions": act.may(Permission.member_edit),
+        "signatory": signers_differ,
+        "category": db.fetch(members_differ_in, "category"),
+        "country": db.fetch(members_differ_in, "country"),
+        "weight": db.fetch(uses_member_weights),
+        "reading": False,  # In Japanese, the name column already sorts by it.
+    }
     hidden = {name for name, used in is_used.items() if not used} - {table.wanted.sort, *table.wanted.chosen}
-    columns = tuple(column for column in table.spec.columns if column.name not in hidden)
-    if "signatory" in hidden:  # Every contact is the signer.
-        columns = tuple(
-            replace(one, label=msg("Signer")) if one.name == "contact" else one for one in columns
-        )
+    columns = tuple(column for column in table.spec.columns if column.name not in hidden - {"signatory"})
     choices = tuple(choice for choice in table.spec.choices if choice.name not in hidden)
     return replace(table, spec=replace(table.spec, columns=columns, choices=choices))
 
@@ -88,16 +115,12 @@ def _get_table(act: Actor) -> TableListing:
     return get_table_listing(spec)
 
 
-def _load_page(act: Actor, table: TableListing) -> tables.TablePage[members.MemberView]:
-    """Return the requested page. In the default order and without filters, only its rows are loaded."""
-    if table.wanted.filtered or table.wanted.sort != "name" or table.wanted.descending:
-        return tables.paginate_rows(table.spec, table.wanted, _query_members(act, table))
-    ids = db.read(ordering.list_member_ids, act, language=current_language())
-    page = tables.paginate_rows(table.spec, table.wanted, ids)
-    views = db.fetch(members.load_members, page.rows)
-    return tables.TablePage(
-        tuple(views[member_id] for member_id in page.rows), page.page, page.pages, page.found
-    )
+def _list_ids_in_any_state(act: Actor, table: TableListing) -> list[str]:
+    """Apply the order and every filter but the invitation's. The default list needs no members loaded."""
+    query = _choose_state(table.wanted, "")
+    if query.filtered or query.sort != "name" or query.descending:
+        return [member.id for member in _query_members(act, replace(table, wanted=query))]
+    return db.read(ordering.list_member_ids, act, language=current_language())
 
 
 def _query_members(act: Actor, table: TableListing) -> tuple[members.MemberView, ...]:

@@ -4,6 +4,7 @@ import re
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
+import lxml.html
 import pytest
 import sqlalchemy as sa
 
@@ -22,6 +23,8 @@ from portal.members.invitations.contacts import invite_contacts
 from portal.members.invitations.joining import decide_proposed_names, join_as_contact
 from portal.members.invitations.overview import get_join_statuses
 from portal.members.models import Invitation, Member
+from portal.members.people.colleagues import CompanyPerson
+from portal.members.people.signers import appoint_signer
 from portal.notifications.models import Message
 from portal.privacy import erasure
 from tests.conftest import make_actor
@@ -265,12 +268,62 @@ def test_strict_invites_the_contacts_shown_as_signers(app, staff, member, inbox)
 
 def test_members_hides_unused_columns_and_row_actions_return_to_it(staff, member, token):
     page = staff.get("/members")
-    assert [
+    assert not [
         label for label in ("Category", "Country", "Voting weight", "Contact person") if label in page
-    ] == ["Category"]
+    ]
     path = "/members?category=music"
     assert staff.post(f"/invitations/{read_invitation(token).id}/revoke", page=path, next=path) == path
     assert "nobody to invite" in staff.post("/members/invite", 200, page=path)
+
+
+def read_texts(html, xpath):
+    return [" ".join(node.text_content().split()) for node in lxml.html.fromstring(html).xpath(xpath)]
+
+
+def test_members_counts_follow_the_search_and_filter_the_list(staff, member, token):
+    join(token)
+    for name in ("Otter Music", "Heron Films"):
+        db.run(members.create_member, SYSTEM, row=members.MemberRow(names={"en": name}))
+    counts = "//nav[@aria-label='Invitations']/a"
+    assert read_texts(staff.get("/members"), counts) == ["All 3", "Joined 1", "Not invited 2"]
+    link = lxml.html.fromstring(staff.get("/members?search=music")).xpath(counts)[-1]
+    page = staff.get(link.get("href"))
+    assert read_texts(page, counts) == ["All 2", "Joined 1", "Not invited 1"]
+    assert read_texts(page, "//tbody/tr/th") == ["Otter Music"]
+    assert '<input type="hidden" name="invitation" value="not_invited">' in page
+    assert read_texts(page, "//label[following-sibling::select]")[-1] == "Signer"
+    assert "Category" in page
+
+
+def test_members_says_who_joined_if_the_contact_is_not_the_signer(staff, member, token):
+    join(token)
+    cells = "//td[@data-label]"
+    assert read_texts(staff.get("/members"), cells) == [f"Aya Mizuki {EMAIL}", "Joined"]
+    db.run(appoint_signer, SYSTEM, member_id=member.id, person=CompanyPerson("ken@mizuki.example", "Ken"))
+    assert read_texts(staff.get("/members"), cells) == [
+        "Ken ken@mizuki.example",
+        f"Joined Contact person: Aya Mizuki {EMAIL}",
+    ]
+
+
+def test_an_invitation_has_the_same_state_on_every_page(staff, member, token):
+    paths = ("/members", f"/members/{member.id}", f"/invitations/{read_invitation(token).id}")
+    now, day = datetime.now(UTC), timedelta(days=1)
+    referral = {
+        "state": "redirected",
+        "answered_at": now,
+        "named_name": "Ken",
+        "named_email": "k@mizuki.example",
+    }
+    for label, values in (
+        ("Invited to join", {"expires_at": now + day}),
+        ("Expired", {"sent_at": now - 2 * day, "expires_at": now - day}),
+        ("Colleague suggested", referral),
+    ):
+        execute(sa.update(Invitation).values(values))
+        for page in map(staff.get, paths):
+            assert read_texts(page, "//main//*[starts-with(@class, 'st ')]")[-1] == label
+            assert "—" not in read_texts(page, "//dd | //td")
 
 
 def test_members_takes_as_many_statements_for_2000_companies_as_for_36(staff, member):
