@@ -117,7 +117,7 @@ def layout_signed_text(
         )
         yield from text
         yield from keep_end_with_next(last, WIDTH)
-        yield from map(layout.build_closing, _get_ending(layout))
+        yield from map(layout.build_closing, _get_ending(letter, layout))
     signature = layout_signature_block(letter, language)
     contact, copies = _layout_contact(letter, language), layout_cc(letter, language)
     if letter.layout < 6:
@@ -152,7 +152,7 @@ def _layout_translation(letter: LayoutContext, language: str) -> Iterator[FlowBl
     yield build_heading(str(letter.get_localized(letter.record["subject"], language)), language, level=2)
     layout = LetterText(letter, language)
     yield from chain(layout.layout_head(), _layout_text(letter, layout))
-    for line in _get_ending(layout):
+    for line in _get_ending(letter, layout):
         closing = layout.build_closing(line)
         closing.keep = False
         yield closing
@@ -197,15 +197,19 @@ def _has_particulars(sections: Sequence[Section], language: str) -> bool:
     return any("下記" in text for text in introduction) or any(b.kind is BlockKind.demand for b in blocks)
 
 
-def _get_ending(layout: LetterText) -> list[str]:
-    """Return the lines between the text and the signature. Only the Japanese 以上 is ever added."""
+def _get_ending(letter: LayoutContext, layout: LetterText) -> list[str]:
+    """Return the lines between the text and the signature. Only the Japanese 以上 is ever added.
+
+    From layout 10, it is added only to close a 記 that the layout added too.
+    """
     sections, language = layout.body, layout.language
     if _has_particulars(sections, language):
         return ["以上"]
     _, closing = _split_closing(sections)
     texts = [block.text for section in sections for block in section.blocks if not block.is_cell]
     lines = {line.strip() for text in texts for line in text.split("\n")}
-    needs_ending = language == "ja" and "以上" not in lines and ("記" in lines or not closing)
+    is_unclosed = "以上" not in lines and ("記" in lines or not closing)
+    needs_ending = letter.layout < 10 and language == "ja" and is_unclosed
     return [*filter(None, [closing]), *["以上"] * needs_ending]
 
 

@@ -96,6 +96,10 @@ class LetterText(TextLayout):
                 yield OptionalPageBreak()
             yield from self.layout_sections([section] if section.heading else ())
 
+    def layout_link_addresses(self) -> Iterator[FlowBlock]:
+        """Yield the list of the links' URLs, which is omitted from layout 10."""
+        yield from super().layout_link_addresses() if self._letter.layout < 10 else ()
+
     def _build_heading(self, section: Section) -> TextBlock:
         heading = super()._build_heading(section)
         return (
