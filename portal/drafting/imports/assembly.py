@@ -28,6 +28,7 @@ from portal.drafting.imports.parts import (
     measure_address,
 )
 from portal.drafting.imports.passages import Passage, split_passages
+from portal.drafting.imports.titles import find_doubtful_title
 from portal.drafting.text.blocks import Entry, Heading
 from portal.drafting.text.document import MAX_LINE, MAX_SUBJECT, Block, BlockKind
 from portal.drafting.text.inline import normalize_inline
@@ -65,17 +66,10 @@ def find_letter_parts(body: Sequence[Entry], parts: Sequence[Part] | None = None
     part for each block. `EditedParts` also joins and splits blocks.
     """
     passages = split_passages(body)
-    pairs = zip(passages, _guess_parts(passages), strict=True)
-    guesses = [
-        (key[1], [p for p, _ in run]) for key, run in groupby(pairs, lambda pair: (pair[0].block, pair[1]))
-    ]
-    # The lines of an address become one block, unless the caller gives a part for each of them.
-    if len(parts or ()) != len(guesses) or (isinstance(parts, EditedParts) and parts.edits):
-        for start, (part, _) in enumerate(guesses):
-            lines = [group[0] for _, group in guesses[start:_MAX_HEAD]]
-            address = lines[: measure_address(lines)] if part in {Part.recipient, Part.letterhead} else []
-            if len(address) > 2 and guesses[start : start + len(address)] == [(part, [p]) for p in address]:
-                guesses[start : start + len(address)] = [(part, address)]
+    guessed = _guess_parts(passages)
+    title = [passages[n] for n in find_doubtful_title(passages, guessed)]
+    pairs = [(p, Part.subject if p in title else part) for p, part in zip(passages, guessed, strict=True)]
+    guesses = _group_passages(pairs, parts)
     if isinstance(parts, EditedParts):
         for edit in parts.edits:
             apply_edit(guesses, edit)
@@ -98,7 +92,7 @@ def find_letter_parts(body: Sequence[Entry], parts: Sequence[Part] | None = None
         Assignment(
             "\n".join(p.text for p in group),
             part,
-            is_doubtful=n in doubts and part is guesses[n][0],
+            is_doubtful=(n in doubts or group[0] in title) and part is guesses[n][0],
             can_join=n > 0 and can_join(groups[n - 1], group),
             splits=list_splits(group),
         )
@@ -118,6 +112,23 @@ def find_letter_parts(body: Sequence[Entry], parts: Sequence[Part] | None = None
         ),
         signatories=tuple(list_organizations(select(Part.signatories))),
     )
+
+
+def _group_passages(
+    pairs: Sequence[tuple[Passage, Part]], parts: Sequence[Part] | None
+) -> list[tuple[Part, _Group]]:
+    """Return the blocks that the user labels, each with its guessed part."""
+    guesses = [
+        (key[1], [p for p, _ in run]) for key, run in groupby(pairs, lambda pair: (pair[0].block, pair[1]))
+    ]
+    # The lines of an address become one block, unless the caller gives a part for each of them.
+    if len(parts or ()) != len(guesses) or (isinstance(parts, EditedParts) and parts.edits):
+        for start, (part, _) in enumerate(guesses):
+            lines = [group[0] for _, group in guesses[start:_MAX_HEAD]]
+            address = lines[: measure_address(lines)] if part in {Part.recipient, Part.letterhead} else []
+            if len(address) > 2 and guesses[start : start + len(address)] == [(part, [p]) for p in address]:
+                guesses[start : start + len(address)] = [(part, address)]
+    return guesses
 
 
 def _guess_parts(passages: Sequence[Passage]) -> list[Part]:

@@ -1,0 +1,71 @@
+"""Find a title among the lines above the body that were taken for a sender or a recipient. No I/O."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from itertools import takewhile
+from typing import Final
+
+from portal.drafting.imports import conventions
+from portal.drafting.imports.parts import Part
+from portal.drafting.imports.passages import Passage
+
+_MIN_WORDS: Final = 4
+_TITLE_WORDING: Final = re.compile(r"[“\"「『]|\w: \w|[ァ-鿿](?:[がをにへは]|の.{4})")
+"""Quotation marks, a colon or a Japanese particle, which names seldom have."""
+_NAME: Final = re.compile(
+    rf"(?:{conventions.SENDER.pattern}|会|一同)\.?$|^(?:\w+ )?by\b"
+    r"|^(?:\S+ ){0,2}(?:office|department|ministry|committee|university) (?:of|for|on)\b",
+    re.IGNORECASE,
+)
+
+
+def find_doubtful_title(passages: Sequence[Passage], parts: Sequence[Part]) -> list[int]:
+    """Return the indexes of the lines to offer as the subject, instead of removing them.
+
+    If there is a subject already, it may be only a subtitle, so the line above it is considered.
+    """
+    head = list(takewhile(lambda part: part not in {Part.salutation, Part.body}, parts))
+    candidates = [
+        n
+        for n, part in enumerate(head)
+        if (
+            part is Part.letterhead
+            or (head.count(part) == 1 and head[n : n + 2] == [Part.recipient, Part.date])
+        )
+        and _may_be_title(passages[n])
+        and not (part in head[n + 1 : n + 2] and _is_postal(passages[n + 1]))
+    ]
+    if Part.subject not in parts:
+        return [n for n in candidates if passages[n].block == passages[candidates[0]].block]
+    subject = parts.index(Part.subject)
+    if conventions.SUBJECT_LABEL.match(passages[subject].line):
+        return []
+    is_subtitle = passages[subject].line.startswith(tuple("-~〜―─—"))
+    return [n for n in candidates if n == subject - 1 and (is_subtitle or passages[n].has(_TITLE_WORDING))]
+
+
+def _is_postal(passage: Passage) -> bool:
+    """Return True for contact details, but not for a docket number that resembles a telephone number."""
+    return conventions.CONTACT.search(re.sub(r"[A-Z]{2}[-–][\d–-]+", "", passage.line)) is not None
+
+
+def _may_be_title(passage: Passage) -> bool:
+    """Return False for a line that is worded like a name or an address, or is too short to tell."""
+    labels = (
+        conventions.ADDRESSED,
+        conventions.JAPANESE_ADDRESSEE,
+        conventions.SENDER_LABEL,
+        conventions.RECIPIENT_LABEL,
+    )
+    if (
+        not passage.is_line
+        or _is_postal(passage)
+        or passage.has(_NAME)
+        or any(label.match(passage.line) for label in labels)
+    ):
+        return False
+    if passage.has(_TITLE_WORDING):
+        return not passage.has(conventions.JOB_TITLE)
+    return len(passage.line.split()) >= _MIN_WORDS and not passage.has(conventions.SENDER)
