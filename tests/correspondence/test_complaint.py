@@ -9,6 +9,7 @@ import pytest
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.drafting.composition.brief import Tone
 from portal.drafting.composition.composer import compose_draft
+from portal.drafting.imports.reader import import_text
 from portal.rehearsal.example_letters import load_example_brief
 
 
@@ -51,3 +52,25 @@ def test_shorter_translation_neither_cuts_nor_borrows_from_the_other_language():
     del next(section for section in letter["sections"]["ja"] if section["id"] == "facts")["blocks"][0]
     assert quote(letter) == english
     assert "opt-out" not in quote(letter, "ja")
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
+        (
+            "料金が倍になりました。つきましては、次のとおり求めます。|1. 撤回すること",
+            "“料金が倍になりました。”",
+        ),
+        (
+            "料金が倍になりました。|下記の措置（撤回を含む。）を求めます。|記|1. 撤回すること",
+            "“料金が倍になりました。”",
+        ),
+        ("次の世代が困ります。|1. 撤回すること", "“次の世代が困ります。”"),
+        ("Fees doubled. We ask Oat Inc. Europe to:|1. Cut them.", "“Fees doubled.”"),
+        ("We object.|Fees rose.|Our reasons are as follows.|We pay.", "“We object.”“Fees rose.”"),
+        ("Our view is this:|Fees are below cost.", "“Our view is this:”“Fees are below cost.”"),
+    ],
+)
+def test_quotation_does_not_announce_text_that_is_left_out(source, expected):
+    letter = import_text(source.replace("|", "\n\n"), markdown=True).to_document("Fees")
+    assert quote(letter.as_json()) == expected

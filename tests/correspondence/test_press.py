@@ -46,8 +46,13 @@ def test_publishing_shows_the_statement_that_goes_out(app_and_letter):
     assert "publishes a letter to" in text
     assert "Demand 1" in text
     assert "Demand 1 is due on" in text
-    assert text.index("“you” means") < text.index("states:")
-    assert ("30-4" in text, "opt-out" in text.partition("Demand 1")[0].partition("30-4")[2]) == (True, False)
+    assert " wrote to " in text.splitlines()[2]
+    assert (
+        text.index("30-4")
+        < text.index("an opt-out afterwards")
+        < text.index("Demand 1")
+        < text.index("“you” means")
+    )
     assert [line for line in text.splitlines() if line not in form.text_content()] == []
 
 

@@ -29,6 +29,14 @@ _ASIDES: Final = re.compile(
     r"|^証拠は、[^。]*。なお、事例はこれらに限られません。)$"
 )
 """The template's invitation to correct a fact and its pointer to the annex. Only the recipient needs them."""
+_LEAD_IN: Final = re.compile(
+    r"(?:[:：]|\b(?:as follows|the following(?! (?:day|week|month|year))[^.]{0,80}|below)\."
+    r"|(?:下記|(?<![\d一-鿿％%])(?:以下|次)の(?:とおり|通り|よう|各|[\d一二三四五六七八九]|事項|点|理由|措置|対応|要[望請求]))"
+    r"(?:[^。]|。[）)』])*。?)$"
+)
+"""The end of a sentence that announces what comes next, such as a list of demands."""
+_EARLIER_SENTENCES: Final = re.compile(r".*(?:。(?=[^）)』])|\b(?:[a-z]{2,}|\w{5,}|\d+)[.?!]’?(?= [A-Z]))")
+"""All but a paragraph's last sentence. An abbreviation such as "Inc." does not end one."""
 _NESTED_QUOTES: Final = str.maketrans("「」“”", "『』‘’")
 
 
@@ -69,11 +77,24 @@ def quote_complaint(letter: Mapping[str, Any], *, in_full: bool = False) -> list
 def _list_paragraphs(sections: Sequence[Section], *, in_full: bool) -> list[str]:
     has_facts = any(section.id == "facts" for section in sections)
     kinds = {BlockKind.paragraph, BlockKind.item, BlockKind.quote} if has_facts else {BlockKind.paragraph}
-    paragraphs = []
-    for section in sections:
+    paragraphs: dict[tuple[int, int], str] = {}
+    for number, section in enumerate(sections):
         is_whole = not has_facts or (in_full and section.id.startswith(_LEGAL_SECTIONS))
-        for block in section.blocks[: None if is_whole else _SHORT_EXTRACT.get(section.id, 0)]:
+        for index, block in enumerate(
+            section.blocks[: None if is_whole else _SHORT_EXTRACT.get(section.id, 0)]
+        ):
             text = _ASIDES.sub("", _GREETING.sub("", to_plain_text(block.text).replace("\n", " ")))
-            if text and block.kind in kinds and text not in JAPANESE_FORMULAS:
-                paragraphs.append(text.translate(_NESTED_QUOTES))
-    return paragraphs if has_facts else paragraphs[:_OPENING_PARAGRAPHS]
+            has_room = has_facts or len(paragraphs) < _OPENING_PARAGRAPHS
+            if has_room and text and block.kind in kinds and text not in JAPANESE_FORMULAS:
+                paragraphs[number, index] = text.translate(_NESTED_QUOTES)
+    for number, index in reversed(paragraphs):
+        if not paragraphs.get((number, index + 1)):
+            paragraphs[number, index] = _drop_lead_in(paragraphs[number, index])
+    return [text for text in paragraphs.values() if text]
+
+
+def _drop_lead_in(text: str) -> str:
+    """Remove the last sentence if it announces what follows, because that is not quoted."""
+    if not _LEAD_IN.search(text):
+        return text
+    return match[0] if (match := _EARLIER_SENTENCES.match(text)) else ""

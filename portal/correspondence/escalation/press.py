@@ -53,8 +53,14 @@ def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: b
         lines = [msg("%(association)s sends a letter to %(addressee)s: “%(subject)s”", **values)]
     else:
         lines = [msg("%(association)s publishes a letter to %(addressee)s: “%(subject)s”", **values)]
+    lines.append(
+        msg("On %(day)s, %(association)s issued the statement “%(subject)s”.", **values)
+        if page.issue.is_statement
+        else msg(
+            "On %(day)s, %(association)s wrote to %(addressee)s under the heading “%(subject)s”.", **values
+        )
+    )
     earlier = _list_followed_letters(session, page)
-    lines += build_public_case(page).list_term_notes()
     lines += _state_complaint(session, page, earlier)
     demands = demand_status.extract_demands(mark_demands(session, page.issue.letter_id, page.projection))
     if demands and not page.issue.is_statement:
@@ -75,6 +81,7 @@ def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: b
                     day=narrative.format_day(demand.deadline, page.projection),
                 )
             )
+    lines += build_public_case(page).list_term_notes()
     return PressText(
         {
             code: "\n\n".join(filter(None, (line.render(code) for line in lines)))
@@ -98,23 +105,21 @@ def _state_complaint(session: Session, page: PublicLetterPage, earlier: list[Iss
     Otherwise, a follow-up is quoted up to the point where it turns to the earlier correspondence.
     """
     first = next((issue for issue in earlier if issue.is_in_force and not issue.supplements), None)
+    introduction = msg("The statement says:") if page.issue.is_statement else msg("The letter says:")
     if first and first.published_at:
         page = letters.get_public_letter(session, first.reference)
-    language, values = page.projection["prevails"], build_public_case(page).placeholders
-    without_rebuttal = {
-        code: [section for section in sections if section["id"] != "frame"]
-        for code, sections in page.projection["sections"].items()
-    }
+        values = build_public_case(page).placeholders
+        introduction = (
+            msg("This follows its statement of %(day)s, which said:", **values)
+            if page.issue.is_statement
+            else msg("This follows its letter of %(day)s to %(addressee)s, which said:", **values)
+        )
+    language = page.projection["prevails"]
     quotations = list(
         takewhile(
             lambda text: not any(issue.reference in text.render(language) for issue in earlier),
-            quote_complaint({**page.projection, "sections": without_rebuttal}),
+            quote_complaint(page.projection),
         )
-    )
-    introduction = (
-        msg("%(association)s states:", **values)
-        if page.issue.is_statement
-        else msg("In its letter of %(day)s to %(addressee)s, %(association)s states:", **values)
     )
     return [introduction, *quotations] if quotations else []
 
