@@ -196,6 +196,8 @@ def test_box_is_shown_only_for_a_seat_and_ignored_for_the_same_address(app, draf
 def test_import_shows_the_box_before_it_removes_someone_with_a_seat(app, draft, kana):
     client = client_for(app, draft.staff.person_id)
     form = preview_successor(client, draft)
+    kept = client.post("/members/import", data=dict(form.form_values()) | {"person-2-1": "copied"})
+    form = lxml.html.fromstring(kept.text).get_element_by_id("import")
     assert "remove_account" not in form.inputs
     answers = {"person-2-1": "remove", "code": get_staff_code(draft)}
     page = client.post(form.action, data=dict(form.form_values()) | answers)

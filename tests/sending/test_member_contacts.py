@@ -16,6 +16,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.privacy import data_export, erasure
 from portal.sending import service as sending
+from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from tests.conftest import make_actor
 from tests.sending.link_visitor import JANE, read_mail
@@ -129,3 +130,20 @@ def test_preview_shows_languages(app, office):
     preview = Site(app, office).post(office.staff, "/members/import", 200, lines=lines).text
     rows = lxml.html.fromstring(preview).find_class("choice-row")
     assert ["Japanese" in row.text_content() for row in rows] == [True, True]
+
+
+def test_member_that_is_not_listed_is_counted_and_can_be_added_by_name(app, office):
+    site = Site(app, office)
+    db.run(
+        sending.save_signers,
+        office.staff,
+        letter_id=office.letter.id,
+        signers=[Signer("Acme, Inc.", "Bob Ray", BOB)],
+    )
+    import_list(office.staff, "Alpine Audio Ltd, Al Roy, al@alpine.example")
+    assert f"{len(office.members)} members are not listed" in site.get(
+        office.staff, f"/drafts/{office.letter.id}/review"
+    )
+    status = f"/rounds/{office.send().id}"
+    page = site.post(office.staff, f"{status}/signers", 200, page=status, company="Alpine Audio").text
+    assert 'value="al@alpine.example"' in page

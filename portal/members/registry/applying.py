@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission, step_up_binding
@@ -69,7 +71,11 @@ def store_review(session: Session, act: Actor, *, review: ImportReview, shown: s
     for company in changed:
         if company.member and company.update:
             apply = _apply_with_other_signer if company.people.has_other_signer else _apply_with_contact
-            apply(session, act, company.member, company.update.row, company.people, about)
+            if company.member.left_at:
+                set_has_left(session, act, member_ids=[company.member.id], has_left=False)
+            apply(
+                session, act, replace(company.member, left_at=None), company.update.row, company.people, about
+            )
             changed_ids.add(company.member.id)
     people.add_companies(
         session, act, [(_with_signer(one.new, one.people), one.people.copied) for one in new]

@@ -24,7 +24,7 @@ from portal.lib.company_names import get_base_key, get_legal_key
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
-from portal.members.models import Appointee, EndedAccess
+from portal.members.models import Appointee, EndedAccess, Merged
 from portal.members.people import service as people
 from portal.members.people.access import find_seat, needs_step_up
 from portal.members.people.appointments import map_former_signers
@@ -87,7 +87,8 @@ class CompanyReview:
         """``new``, ``changed``, ``same`` or ``out``."""
         if self.action.value != "update":
             return "new" if self.action.value == "add" else "out"
-        return "changed" if (self.update and self.update.changes) or self.people.has_changes else "same"
+        is_changed = (self.update and self.update.changes) or (self.member and self.member.left_at)
+        return "changed" if is_changed or self.people.has_changes else "same"
 
     @property
     def needs_check(self) -> bool:
@@ -148,7 +149,7 @@ class ImportReview:
             [
                 [
                     get_member_cells(company.new),
-                    company.member and company.member.digest,
+                    company.member and [company.member.digest, bool(company.member.left_at)],
                     company.update and get_member_cells(company.update.row),
                     [company.action.default, *company.action.options, company.may_leave],
                     [
@@ -248,6 +249,7 @@ class _Reviewer:
         for member_id, key in session.execute(sa.select(EndedAccess.member_id, EndedAccess.email_key)):
             self._ended.setdefault(member_id, set()).add(key)
         self._appointed_ids = set(session.scalars(sa.select(Appointee.member_id)))
+        self._merged_ids = set(session.scalars(sa.select(Merged.member_id)))
         self._by_address = {
             one.contact_email.casefold(): one for one in comparison.members if not one.left_at
         }
@@ -272,7 +274,11 @@ class _Reviewer:
         member, default, note = self._match(company.line, row)
         notes = [note] if note else []
         is_own = member is not None and self.lines.setdefault(member.id, company.line) == company.line
-        update = self._plan_update(company, member) if member and is_own and not member.left_at else None
+        update = (
+            self._plan_update(company, member)
+            if member and is_own and member.id not in self._merged_ids
+            else None
+        )
         if member and not is_own:
             default, notes = (
                 LEAVE_OUT,
@@ -359,13 +365,16 @@ class _Reviewer:
         member = hits[0] if hits else coded if coded and coded.id not in self.lines else None
         if member is None:
             return self._match_unknown(line, row, is_code_taken=coded is not None)
+        if member.id in self._merged_ids:
+            return member, LEAVE_OUT, msg("This member was merged into another.")
         if member.left_at:
-            return member, LEAVE_OUT, msg("This member has left, or was merged into another.")
+            return member, LEAVE_OUT, msg("This member has left. Updating it restores its membership.")
         differing = set(list_differing_identifiers(row, MemberRow.from_view(member)))
         if not hits or is_renamed(row, member):
+            has_address = address_key(row.contact_email) == address_key(member.contact_email) != ""
             return (
                 member,
-                LEAVE_OUT,
+                "update" if coded is member and has_address and not differing else LEAVE_OUT,
                 msg("Updating would rename this member. Check that it is the same company."),
             )
         if differing or (coded and coded.id != member.id):
@@ -409,7 +418,8 @@ class _Reviewer:
         if company.people or (member.contact_email and "contact_email" in comparison.parsed.columns):
             kept |= CONTACT_FIELDS  # People are decided one by one, and an empty cell removes nobody.
         filled = frozenset(key for key, text in company.values.items() if text)
-        return plan_line(company.line, row, filled - kept, member)
+        restored = replace(member, left_at=None)
+        return replace(plan_line(company.line, row, filled - kept, restored), member=member)
 
 
 def _note_differences(company: SheetCompany) -> list[LazyMessage]:

@@ -252,7 +252,8 @@ class _Roster:
         """Return True if the sheet's first choice leaves the present contact without a role."""
         if self.get_stored_role(self.contact_key) == "contact":
             return self._first_key != self.contact_key
-        return self._is_replaced and (is_strict or self._is_namesake)
+        is_copied = self.contact_key in self._copied_keys and not (is_strict or self._is_namesake)
+        return self._is_replaced and not is_copied
 
     def list_notes(self) -> list[LazyMessage]:
         notes = [
@@ -271,7 +272,10 @@ class _Roster:
         ]
         if self._signer_key in self._leaving and not self.proposed_signer:
             notes.append(msg("The file has nobody who could sign instead."))
-        if self._signer_key not in {"", self.proposed_signer, *self._leaving}:
+        if self._is_namesake and self.proposed_signer == self._first_key and not self.has_other_signer:
+            email = self.stored[self.contact_key].email
+            notes.append(msg("The sheet has a new address in place of %(email)s.", email=email))
+        elif self._signer_key not in {"", self.proposed_signer, *self._leaving}:
             email = self.stored[self._signer_key].email
             notes.append(msg("The sheet names another signer. Check what happens to %(email)s.", email=email))
         if self.contact_key not in {"", self._signer_key, self._first_key, *self._leaving}:

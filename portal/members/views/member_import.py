@@ -240,9 +240,11 @@ def _flash_result(review: ImportReview) -> None:
         flash_message(msg("Has left: %(name)s", name=_list_names(review.leaving)))
     if staying:
         flash_message(msg("Stays a member: %(name)s", name=_list_names(staying)))
+    if omitted := [one.new for one in review.list_companies("out") if one.needs_check and not one.may_leave]:
+        flash_message(msg("Not imported: %(name)s", name=_list_names(omitted)))
 
 
-def _list_names(companies: Sequence[members.MemberView]) -> str | LazyMessage:
+def _list_names(companies: Sequence[members.MemberView | members.MemberRow]) -> str | LazyMessage:
     """Name only the first few, because a flashed message must fit in a cookie."""
     language = current_actor().language
     names = " · ".join(

@@ -15,6 +15,7 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, PortalError, StepUpRequiredError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.members import service as members
 from portal.sending import service
 from portal.sending.matching import Match
 from portal.sending.signers import Signer
@@ -73,7 +74,9 @@ def add_signer(round_id: str) -> ResponseReturnValue:
     needs_step_up = db.fetch(requests.needs_step_up, view.campaign_id)
     problems: tuple[FieldError, ...] = ()
     status, question = 422, None
-    if form.validate_on_submit():
+    if not (form.name.data or form.email.data) and (signer := _find_signer(act, view.letter_id, form)):
+        form.name.data, form.email.data, status = signer.name, signer.email, 200
+    elif form.validate_on_submit():
         match = form.apply_answer(
             db.read(service.inspect_added_signer, act, round_id=round_id, signer=form.get_signer())
         )
@@ -103,6 +106,15 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                 return flash_and_redirect(_describe_result(match), "signoffs.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
     return render_template("sending/add_signer.html", question=question, **context), status
+
+
+def _find_signer(act: Actor, letter_id: str, form: AddSignerForm) -> Signer | None:
+    """Return the signer of the one member that has the entered name, for staff to confirm."""
+    named = {one.id for one in db.read(members.find_members_by_name, act, names=[form.company.data or ""])}
+    signers = [
+        one for one in db.read(service.suggest_signers, act, letter_id=letter_id) if one.member_id in named
+    ]
+    return signers[0] if len(signers) == 1 and signers[0].email else None
 
 
 def _copies_colleagues(act: Actor, letter_id: str) -> bool:

@@ -27,6 +27,7 @@ from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members import service as members
 from portal.members.names import is_sortable
+from portal.members.registry.ordering import list_member_ids
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
@@ -426,7 +427,9 @@ def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any
 
 def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, Any]:
     """Return the template's values for the people who will be asked or copied."""
+    member_ids = set(db.read(list_member_ids, act, language=act.language))
     return {
+        "unasked": len(member_ids - {line.member_id for line in letter_review.lines}),
         "renamed": [
             match for match in letter_review.matches if match.is_renamed and not match.signer.member_id
         ],

@@ -202,15 +202,15 @@ def test_staff_choose_among_further_people(decisions, expected):
     ("cells", "choices", "expected"),
     [
         (",", {}, (IDA, [], [])),
-        (f"Bo Li,{BO}", {}, (BO, [IDA], [])),
-        (f"Bo Li,{BO}", {"person-2-1": "remove"}, (BO, [], [IDA])),
+        (f"Bo Li,{BO}", {}, (BO, [], [IDA])),
+        (f"Bo Li,{BO}", {"person-2-1": "copied"}, (BO, [IDA], [])),
         (f"Bo Li,{BO}", {"person-2-1": "signs"}, (IDA, [], [])),
         (f"Ida Voss,{BO}", {}, (BO, [], [IDA])),
         (f"Bo Li,{BO}\nOtter Films Ltd,Ida Voss,{IDA}", {}, (IDA, [], [])),
         (",", {"person-2-0": "remove"}, ("", [], [IDA])),
     ],
 )
-def test_present_signer_loses_access_only_if_removed_or_corrected(cells, choices, expected):
+def test_present_signer_loses_access_only_if_removed_replaced_or_corrected(cells, choices, expected):
     load(OTTER)
     load(f"{HEAD}\nOtter Films Ltd,{cells}", choices=choices)
     assert otter_people() == expected
@@ -242,10 +242,20 @@ def test_status_leaves_a_company_out_and_ends_no_membership_unasked():
     assert list(list_members()) == ["Lark Ltd"]
 
 
-def test_company_that_has_left_is_left_out():
+def test_company_that_has_left_is_left_out_unless_staff_restore_it():
     load(OTTER)
     db.run(set_has_left, STAFF, member_ids=[list_members()["Otter Films Ltd"].id], has_left=True)
     assert load(OTTER) == 0
+    assert load(OTTER.replace(IDA, BO), choices={"company-2": "update"}) == 1
+    assert otter_people() == (BO, [], [IDA])
+
+
+def test_new_name_with_the_same_code_and_address_renames_the_member():
+    load(f"Member code,Company,Email\no,Otter Films Ltd,{IDA}")
+    text = f"Member code,Company,Email\no,Lutra Ltd,{IDA}"
+    assert preview(text).companies[0].needs_check
+    load(text)
+    assert list(list_members()) == ["Lutra Ltd"]
 
 
 def test_export_changes_nothing_and_its_colleagues_are_read():
