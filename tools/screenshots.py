@@ -213,7 +213,7 @@ def capture_verification(visitor: Person, letter: Path) -> None:
         visitor.opens("/verify")
         visitor.uploads_file("Letter PDF", letter)
         visitor.clicks("Verify file")
-        visitor.sees("Verification details")
+        visitor.sees("Technical details")
 
     capture_both_languages(visitor, "verify", verify)
 

@@ -43,6 +43,8 @@ def verify(
 
     The exit status is 0 if it is, 1 if it is not or nothing shows that it is, and 3 if the file could not be
     checked, for example for lack of time or memory.
+
+    Get the certificate and the key directly from the association. A forger can supply matching ones.
     """
     from portal.letters.verification import service as verification
     from portal.letters.verification.limits import GENEROUS_LIMITS
@@ -80,6 +82,7 @@ def verify_receipt(file: Path, key: Path | None) -> None:
 
     Needs no database. Without --key, this installation's current log key is used. A rotated key may be
     compromised, so a receipt signed with one needs --key. A key retired by a recovery is accepted.
+    Get the key directly from the association, not from the receipt.
     """
     from portal.letters.verification.verdict import Verdict, VerificationStatus
 

@@ -246,7 +246,7 @@ def test_verify_accepts_an_issued_letter_and_rejects_a_copy_with_an_extra_byte(i
     copy.write_bytes(get_letter_path(issued).read_bytes() + b"\n")
     result = run_command(issued, "verify", copy)
     assert result.returncode == 1
-    assert result.stdout.startswith("This file is not genuine")
+    assert result.stdout.startswith("This is not the file that was issued")
     assert "NO " in result.stdout
 
 
@@ -318,7 +318,7 @@ def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
     copy = tmp_path / "copy.pdf"
     copy.write_bytes(letter.read_bytes().replace(b"/Reason", b"/reason", 1))
     result = verify_offline(data, copy, inputs.out, "public")
-    assert (result.returncode, result.stdout.startswith("This file is not genuine")) == (1, True)
+    assert (result.returncode, result.stdout.startswith("This is not the file that was issued")) == (1, True)
 
 
 # --- doctor ---------------------------------------------------------------------------------------

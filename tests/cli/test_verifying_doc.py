@@ -1,13 +1,17 @@
 """The script and commands in docs/verifying.md run as printed, accept a letter and reject forgeries."""
 
 import base64
+import io
 import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
+import pikepdf
 import pytest
+from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
+from pyhanko.sign import fields, signers
 
 from tests.lib.pdf.poppler import require_program
 from tests.rehearsal.files import rehearse, write_inputs
@@ -16,6 +20,7 @@ from tests.support.servers import ROOT
 pytestmark = pytest.mark.integration
 
 DOC = (ROOT / "docs" / "verifying.md").read_text(encoding="utf-8")
+SECTIONS = dict(part.split("\n", 1) for part in re.split(r"(?m)^##+ ", DOC))
 
 
 @pytest.fixture(scope="module")
@@ -151,28 +156,62 @@ def run_shell(block: str, folder: Path) -> str:
     return result.stdout + result.stderr
 
 
-def test_documented_openssl_commands_reject_another_certificate_or_changed_bytes(files, tmp_path):
+def reseal(folder: Path) -> None:
+    """Hide part of page 1, then seal with a new key under the certificate's own name and serial number."""
+    run_shell(
+        "openssl genrsa -out forger.key 2048; openssl x509 -in seal.pem -signkey forger.key -out forger.pem",
+        folder,
+    )
+    path, altered = folder / "letter.public.pdf", io.BytesIO()
+    data = path.read_bytes()
+    with pikepdf.open(io.BytesIO(data[: data.index(b"%%EOF") + 6])) as pdf:
+        pdf.pages[0].contents_add(b"q 1 g 60 420 500 180 re f Q")
+        pdf.save(altered)
+    options = signers.PdfSignatureMetadata("Seal", certify=True, docmdp_permissions=fields.MDPPerm.NO_CHANGES)
+    signer = signers.SimpleSigner.load(folder / "forger.key", folder / "forger.pem")
+    path.write_bytes(signers.sign_pdf(IncrementalPdfFileWriter(altered), options, signer).getvalue())
+
+
+def hide_content_in_signature_gap(folder: Path) -> None:
+    """Keep the signed bytes, and declare everything after them to be the signature."""
+    path = folder / "letter.public.pdf"
+    signed = (folder / "signed.bin").read_bytes()
+    data = signed + path.read_bytes().replace(b"%PDF-1.", b"%pDF-1.")
+    byte_range = b"%%/ByteRange [0 %d %d 0]" % (len(signed), len(data) + 60)
+    path.write_bytes(data + byte_range.ljust(60))
+
+
+def passes_section(title: str, folder: Path) -> bool:
+    """Run a section's commands as if pasted into a shell, which continues after an error."""
+    commands = "".join(re.findall(r"(?ms)^```sh\n(.*?)^```$", SECTIONS[title]))
+    script = f'rensho() {{ PYTHONPATH="{ROOT}" "{sys.executable}" -m portal "$@"; }}\n{commands}'
+    return subprocess.run(["sh", "-c", script], cwd=folder, capture_output=True, check=False).returncode == 0
+
+
+@pytest.mark.parametrize("forge", [change_one_byte, append_one_byte, hide_content_in_signature_gap])
+def test_documented_openssl_commands_reject_changed_bytes(files, forge):
+    require_program("openssl")
+    assert passes_section("OpenSSL", files)
+    forge(files)
+    assert not passes_section("OpenSSL", files)
+
+
+def test_every_documented_method_rejects_a_resealed_letter_or_says_that_it_cannot(files):
     for name in ("pdfsig", "openssl"):
         require_program(name)
-    (block,) = [
-        candidate
-        for candidate in re.findall(r"^```sh\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
-        if "openssl cms" in candidate
+    conclusive = [
+        title
+        for title, text in SECTIONS.items()
+        if "letter.public.pdf" in text and "```sh" in text and "cannot show who sealed" not in text
     ]
-    other = write_inputs(tmp_path / "other")
-    assert rehearse(other)
-    (files / "mine.pem").write_text((files / "seal.pem").read_text())
-    for forge in (
-        lambda: shutil.copy(other.out / "seal.pem", files / "seal.pem"),
-        lambda: (
-            shutil.copy(files / "mine.pem", files / "seal.pem")
-            and replace_bytes(files / "letter.public.pdf", b"%PDF-1.", b"%pDF-1.")
-        ),
-        lambda: replace_bytes(files / "letter.public.pdf", b"%pDF-1.", b"%PDF-1.") or append_one_byte(files),
-    ):
-        forge()
-        result = subprocess.run(["sh", "-euc", block], cwd=files, capture_output=True, text=True, check=False)
-        assert result.returncode != 0
+    assert {"With Rensho", "OpenSSL"} <= set(conclusive)
+    assert [title for title in conclusive if not passes_section(title, files)] == []
+    reseal(files)
+    assert "Signature is Valid" in run_shell("pdfsig letter.public.pdf", files)
+    assert [title for title in conclusive if passes_section(title, files)] == []
+    assert run_script(files).stderr.startswith("NO:")
+    for title in ("Adobe Acrobat", "Finished PDFs"):
+        assert "cannot show who sealed" in SECTIONS[title]
 
 
 def test_documented_shell_commands_verify_a_genuine_letter(files):
@@ -182,16 +221,10 @@ def test_documented_shell_commands_verify_a_genuine_letter(files):
     assert "rensho verify --offline" in blocks[0]
     others = [block for block in blocks if not block.startswith("rensho ")]
     outputs = [run_shell(block, files) for block in others]
-    assert len(outputs) == 6
-    seal, fingerprints, cms_output, _attachments, schedule, entry = outputs
+    assert len(outputs) == 5
+    seal, cms_output, _attachments, schedule, entry = outputs
     assert "Signature is Valid" in seal
     assert "Total document signed" in seal
-    digits = [
-        re.sub(r"[^0-9a-f]", "", line.lower().split("=")[-1].removeprefix("sha256:"))
-        for line in fingerprints.splitlines()[-2:]
-    ]
-    assert digits[0] == digits[1]
-    assert len(digits[0]) == 64
     assert re.search(r"(CMS )?Verification successful", cms_output)
     assert schedule.split()[0] == schedule.split()[-1].removeprefix("sha256:")
     assert f'"file":"sha256:{entry.splitlines()[-1].split()[0].rpartition("}")[2]}"' in entry

@@ -295,6 +295,12 @@ def test_supporters_appear_under_their_own_heading_once_added(issued):
     for text in ("Valley Guild", "added 2 signatories.", "now has 4 signatories.", "not named."):
         assert text in press_page
     assert "Quiet Guild" not in press_page
+    (supplement,) = issued.run(letters.get_addenda, name="public").supplements
+    for reference, label in (
+        (issued.issue.reference, "Signatories when issued"),
+        (supplement.reference, "Signatories"),
+    ):
+        assert f"<dt>{label}</dt><dd>2</dd>" in issued.app.test_client().get(f"/verify/{reference}").text
     assert "4 signatories in all" in client_of(issued.app, issued.scenario.staff).get("/").text
 
 

@@ -353,7 +353,7 @@ def assert_modified_copy_is_rejected(anonymous: Person, letter: Path) -> None:
     copy.write_bytes(letter.read_bytes() + b"\n")
     anonymous.uploads_file("Letter PDF", copy)
     anonymous.clicks("Verify file")
-    anonymous.sees("This file is not genuine.")
+    anonymous.sees("This is not the file that was issued.")
     assert "This file is genuine" not in anonymous.reads()
 
 

@@ -205,7 +205,7 @@ def test_the_public_letter_does_not_pass_with_the_proof_of_another_rehearsal(out
     assert rehearse(inputs)
     result = verify_offline(tmp_path, out / "letter.public.pdf", inputs.out, "public")
     assert result.returncode == 1
-    assert "not genuine" in result.stdout
+    assert "not the file that was issued" in result.stdout
 
 
 # --- quorum and invalid input ---------------------------------------------------------------------
@@ -418,7 +418,7 @@ def test_rehearsal_fails_if_the_sealed_letter_does_not_verify(inputs, monkeypatc
         "portal.letters.issuance.service.seal_pdf", lambda *args, **kw: seal_pdf(*args, **kw) + b"\n"
     )
     assert rehearse(inputs) is False
-    assert "not genuine" in capsys.readouterr().out
+    assert "not the file that was issued" in capsys.readouterr().out
 
 
 def test_full_disk_leaves_the_previous_rehearsal_output_unchanged(out, inputs, monkeypatch):
@@ -592,4 +592,4 @@ def test_catalogue_letter_verifies_but_a_copy_that_differs_by_one_byte_does_not(
         (tmp_path / "copy.pdf").write_bytes(copies[case])
         altered = verify_offline(tmp_path, tmp_path / "copy.pdf", catalogue, edition)
         assert altered.returncode == 1
-        assert "not genuine" in altered.stdout
+        assert "not the file that was issued" in altered.stdout

@@ -136,7 +136,7 @@ def _describe_file(path: str) -> LazyMessage:
 _STEPS: Final = (
     msg(
         "Compare the PDF’s SHA-256 hash with the value above: sha256sum public/letter.public.pdf (on "
-        "Windows: certutil -hashfile public\\letter.public.pdf SHA256)."
+        "Windows: certutil -hashfile public\\letter.public.pdf SHA256). This detects damage, not forgery."
     ),
     msg(
         "The keys in this bundle could themselves be forged. Obtain the seal certificate and the log "
@@ -150,7 +150,8 @@ _STEPS: Final = (
     ),
     msg(
         "PDF software that supports digital signatures should show exactly one signature, which covers "
-        "the whole document and allows no changes."
+        "the whole document and allows no changes. That does not show who sealed the letter, unless the "
+        "signing certificate has the same fingerprint as the one that you obtained from the association."
     ),
 )
 

@@ -146,8 +146,8 @@ class SealedPdf:
 
         *revision* is the one that holds our pages. The caller checks the bytes of a finished PDF before it.
         """
-        if (updates := self._reader.total_revisions - revision - 1) != 1:
-            return msg("The file was updated %(n)s times after it was created.", n=updates)
+        if self._reader.total_revisions - revision - 1 != 1:
+            return msg("The file was saved again or was never sealed.")
         original = self._reader.get_historical_resolver(revision)
         tables = self._reader.xrefs
         letter = self.data[: min(_get_object_offsets(tables, revision=revision + 1))]

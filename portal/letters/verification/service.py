@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import logging
+import re
 import subprocess
 import tempfile
 import threading
+import unicodedata
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
 from datetime import datetime, timedelta
@@ -13,6 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
@@ -27,6 +30,7 @@ from portal.identity.rate_limits import count_attempt, get_rate_limits
 from portal.letters import service
 from portal.letters.dto import RegisterEntry
 from portal.letters.installation import Installation
+from portal.letters.models import Issue
 from portal.letters.register.queries import get_issue_log_key
 from portal.letters.register.withdrawals import WithdrawalSummary
 from portal.letters.seal.long_term import contains_seal_status
@@ -121,6 +125,7 @@ class VerificationResult:
                 yield f"  {withdrawal.at:%Y-%m-%d}: {' / '.join(dict.fromkeys(withdrawal.names.values()))}"
         if self.entry:
             yield from (message.render(language) for message in self.entry.sequel.list_messages())
+        yield msg("Technical details").render(language)
         for step in self.verdict.steps:
             title, detail = get_step_title(step.name).render(language), step.sentence.render(language)
             yield f"  {marks[step.outcome.value]} {title}: {detail}"
@@ -171,13 +176,23 @@ def count_verification(act: Actor, limit: str = "verify") -> None:
 def look_up_reference(act: Actor, reference: str) -> RegisterEntry | None:
     """Return the register entry for a reference, as `service.find_by_reference` does.
 
+    Case, width, spaces and punctuation do not matter.
+
     Lookups of published letters are not rate limited, because they are public and may be in the news. Any
     other lookup counts and may raise `RateLimitExceeded`.
     """
-    entry = db.fetch(service.find_by_reference, reference)
+    entry = db.fetch(service.find_by_reference, reference) or db.fetch(_find_by_typed_reference, reference)
     if entry is None or not entry.is_published:
         count_verification(act, "reference")
     return entry
+
+
+def _find_by_typed_reference(session: Session, typed: str) -> RegisterEntry | None:
+    # The hyphen key of a Japanese keyboard types the long vowel mark, which Unicode counts as a letter.
+    key = re.sub(r"[\W_ー]", "", unicodedata.normalize("NFKC", typed)).upper()
+    query = sa.select(Issue.reference).where(sa.func.replace(Issue.reference, "-", "") == key)
+    matches = session.scalars(query).all()
+    return service.find_by_reference(session, matches[0]) if len(matches) == 1 else None
 
 
 def check_upload(data: bytes, *, house: Installation) -> VerificationResult:

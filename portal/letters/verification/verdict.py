@@ -86,8 +86,8 @@ _STATUS_MESSAGES: Final[Mapping[VerificationStatus, LazyMessage]] = {
         "This file is genuine. It is identical to a letter issued by the association."
     ),
     VerificationStatus.altered: msg(
-        "This file is not genuine. It resembles a letter from the association but is not the file that "
-        "was issued."
+        "This is not the file that was issued. It may have been altered, or only saved again by a PDF "
+        "reader or mail system. Ask the association for the original PDF before relying on the letter."
     ),
     VerificationStatus.unknown: msg("There is no evidence that this file is a letter from the association."),
     VerificationStatus.superseded: msg(
@@ -178,6 +178,15 @@ class Verdict:
                 "This file has the association’s seal and has not been altered. To confirm that it was "
                 "issued, provide both its proof (--proof, the .tlog-proof file from the sender) and the log "
                 "verification key (--key, from the association’s verification page)."
+            )
+        # The issued file itself fails like this with another letter's proof or an outdated certificate.
+        is_recorded = not unconfirmed >= {StepName.register, StepName.log}
+        if self.finding is VerificationStatus.altered and (
+            self.failed == (StepName.log,) or (is_recorded and StepName.signature in self.failed)
+        ):
+            return msg(
+                "This file does not match the certificate or the proof. Ask the association for the "
+                "original PDF, its proof and its seal certificate before relying on the letter."
             )
         return _STATUS_MESSAGES[self.finding]
 

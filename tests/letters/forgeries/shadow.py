@@ -58,7 +58,7 @@ def add_overlay(pdf: bytes, code: bytes) -> tuple[bytes, int]:
     return append_revision(pdf, change, quietly=True), numbers[0]
 
 
-EXTRA_UPDATE = "updated 2 times"
+EXTRA_UPDATE = "was saved again"
 """The error for an extra update before the seal, which should be the only one."""
 PICTURE = b"<< /Type /XObject /Subtype /Form /BBox [0 0 595 842] /Length %d >>\nstream\n%s\nendstream"
 

@@ -54,7 +54,9 @@ def test_lookup_of_an_unpublished_letter_shows_only_state_and_date(
     page = extract_main(response.text)
     assert "Upload your PDF below to verify it." in page
     assert "2026-12-01" in page
-    assert "issued" in page
+    assert "does not prove that your copy" in page
+    assert "ask the association for the original PDF" in page
+    assert f"/letters/{REFERENCE}" not in page
     assert [word for word in CONFIDENTIAL_TEXTS if word in page] == []
 
 
@@ -67,6 +69,18 @@ def test_lookup_of_a_published_letter_shows_addressee_and_subject(
     page = extract_main(app.test_client().get(path).text)
     assert "Prompt Pictures Inc." in page
     assert "Your video model" in page
+    assert f'href="/letters/{REFERENCE}"' in page
+
+
+def test_reference_is_found_however_it_is_typed(app: Flask, scenario: CorrespondenceFixture) -> None:
+    client = app.test_client()
+    for typed in ("abc-2026-0001.", "ａｂｃー２０２６ー０００１。", "ABC 2026 0001", "(ABC ‑ 2026−00 01)"):
+        for path in (f"/verify/{typed}", f"/verify?reference={typed}"):
+            page = extract_main(client.get(path).text)
+            assert f">{REFERENCE}</h2>" in page
+            assert [word for word in CONFIDENTIAL_TEXTS if word in page] == []
+    for typed in ("ABC-2026-000", "ABC-2026-000_", "ー"):
+        assert client.get(f"/verify/{typed}").status_code == 404
 
 
 def test_lookup_shows_the_withdrawal_reason_only_for_a_published_letter(

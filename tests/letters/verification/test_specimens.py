@@ -124,7 +124,9 @@ def test_changed_rendering_leaves_a_letter_unchecked_but_still_detects_forgeries
     check = partial(verify, render=render_letter_pdf)
     for forged in (edition.pdf + b"\n", resealed):
         assert check(forged, proof).finding == "altered"
-    assert check(edition.pdf, other_proof).finding == "altered"
+    mismatched = check(edition.pdf, other_proof)
+    assert mismatched.finding == "altered"
+    assert "does not match the certificate or the proof" in mismatched.message.render("en")
     verdict = check(edition.pdf, proof, register=register_of(edition.pdf, edition.projection))
     assert verdict.finding == "not_checked"
 
@@ -167,7 +169,7 @@ def test_proof_from_another_log_is_reported_as_such():
     verdict = check(edition.pdf, proof)
     assert verdict.finding == "unknown"
     assert "its proof is from another log" in verdict.message.render("en")
-    assert "not genuine" in check(edition.pdf + b"\n", proof).message.render("en")
+    assert "not the file that was issued" in check(edition.pdf + b"\n", proof).message.render("en")
 
 
 def normalize(name):
