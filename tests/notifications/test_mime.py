@@ -18,12 +18,32 @@ def test_attachment_serialization_matches_standard_library(linesep):
         message.set_content("Hello")
     for data in files:
         ours.attach_file(data, "application/pdf", "書簡.pdf")
-        standard.add_attachment(data, "application", "pdf", filename="書簡.pdf")
+        standard.add_attachment(
+            data, "application", "pdf", filename="書簡.pdf", params={"name": "attachment.pdf"}
+        )
     for message in (ours, standard):
         message.set_boundary("=-=-=")
     policy = ASCII_POLICY.clone(linesep=linesep)
     assert ours.as_bytes(policy=policy) == standard.as_bytes(policy=policy)
     assert [part.get_content() for part in ours.iter_attachments()] == files
+
+
+@pytest.mark.parametrize(
+    ("filename", "name"),
+    [
+        ("FCA-2026-0001 要請書（非公開）.pdf", "FCA-2026-0001.pdf"),
+        ('Café "terms".pdf', "Cafe terms.pdf"),
+        (f"A-1 {'x' * 90} (confidential).pdf", f"A-1 {'x' * 40}-x (confidential).pdf"),
+    ],
+)
+def test_attachment_also_has_a_plain_ascii_name(filename, name):
+    message = OutgoingEmail(ASCII_POLICY)
+    message.set_content("Hello")
+    message.attach_file(b"letter", "application/pdf", filename)
+    message.add_attachment(b"proof", "text", "plain", filename=filename, params={"charset": "utf-8"})
+    assert message.as_bytes().count(f' name="{name}"'.encode()) == 2
+    letter, proof = message_from_bytes(message.as_bytes(), policy=default).iter_attachments()
+    assert (letter.get_filename(), proof.get_content_charset()) == (filename, "utf-8")
 
 
 def test_empty_attachment_is_read_back_empty():

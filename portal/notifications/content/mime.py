@@ -8,20 +8,30 @@ for each random boundary, which takes longer than rendering a receipt.
 from __future__ import annotations
 
 import base64
+import re
 import secrets
+import unicodedata
 from email.message import EmailMessage, MIMEPart
 from email.policy import Policy
 from functools import lru_cache
 from typing import Any, Final, cast
 
 _BOUNDARY_PREFIX: Final = "=_part_"
+_NAME_START_LENGTH: Final = 44
+_NAME_END_LENGTH: Final = 20
 
 
 class OutgoingEmail(EmailMessage):
-    """An `EmailMessage` that produces the same bytes, apart from its boundaries, in less time."""
+    """An `EmailMessage` that serializes in less time, and gives each attachment a fallback name."""
 
     envelope_recipient: str | None = None
     """The one address that gets this copy, when the headers may name others too."""
+
+    def add_attachment(self, *args: Any, **kw: Any) -> None:
+        """Attach a part, with an ASCII ``name`` for clients that cannot read an RFC 2231 ``filename``."""
+        if filename := kw.get("filename"):
+            kw["params"] = {"name": _to_ascii_name(filename), **(kw.get("params") or {})}
+        super().add_attachment(*args, **kw)
 
     def attach_file(self, data: bytes, mimetype: str, filename: str) -> None:
         """Attach *data* in base64."""
@@ -61,6 +71,15 @@ class OutgoingEmail(EmailMessage):
         for number, part in enumerate(parts):
             if part.is_multipart() and not part.get_boundary():
                 part.set_boundary(f"{_BOUNDARY_PREFIX}{number}_")
+
+
+def _to_ascii_name(filename: str) -> str:
+    """Return a name that needs neither encoding nor folding. A long one keeps its start and its end."""
+    name = unicodedata.normalize("NFKD", filename).encode("ascii", "ignore").decode()
+    name = re.sub(r"(?:[^\w.()-]|\(\s*\))+", " ", name).strip().replace(" .", ".")
+    if len(name) > _NAME_START_LENGTH + _NAME_END_LENGTH:
+        name = f"{name[:_NAME_START_LENGTH]}-{name[-_NAME_END_LENGTH:]}"
+    return name if name.partition(".")[0] else f"attachment{name}"
 
 
 @lru_cache(maxsize=6)  # Enough for the parts of one message.
