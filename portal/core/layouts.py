@@ -8,7 +8,9 @@ that has a Japanese text. It also repeats legends on later pages and lists signa
 Version 8's certificate no longer implies that every signer at Standard assurance used a personal link.
 Its schedule omits unstated types and empty columns, and prints URLs.
 Version 9 replaces the verification page with one line, and marks only a recipient edition that differs.
-Version 10 is drawn like version 9. A case that is first sent in it prints staff's exhibits whoever signs.
+Version 10 links the verification address, gives the subject and date after a finished PDF, and marks a
+confidential edition's first page and names. It adds no list of link addresses and no lone 以上.
+A case that is first sent in it prints staff's exhibits whoever signs.
 """
 
 from __future__ import annotations

@@ -84,7 +84,7 @@ def test_verapdf_confirms_pdf_a_3a_and_pdf_ua_1_conformance(files, tmp_path):
         (tmp_path / f"{name}.pdf").write_bytes(SPECIMENS[name]())
     rows = make_schedule_csv(make_work_rows([(english, japanese) for japanese, english, _ in MEMBERS], 20))
     (tmp_path / "schedule.pdf").write_bytes(
-        render_letter_pdf(make_projection(schedule=rows, languages=("en",)), rows)
+        render_letter_pdf(make_projection(schedule=rows, languages=("en",)) | {"confidential": True}, rows)
     )
     (tmp_path / "long-table.pdf").write_bytes(test_text.render(parse_source(test_text.LONG_TABLE)))
     (tmp_path / "control.pdf").write_bytes(render_stub_pdf(*make_example_projection()))

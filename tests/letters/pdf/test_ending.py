@@ -1,8 +1,10 @@
 """A letter ends with its signatories and one verification line, and names only a confidential edition."""
 
+import io
 import re
 from dataclasses import replace
 
+import pikepdf
 import pytest
 
 from portal.core.digest import digest_bytes
@@ -17,7 +19,7 @@ from portal.lib.pdf.images import describe_image, read_image
 from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import DrawingBlock
 from tests.letters.forgeries.genuine import CHART
-from tests.letters.pdf.form_records import OFFICER, make_record
+from tests.letters.pdf.form_records import OFFICER, RECORD, make_record
 from tests.letters.pdf.test_list_annex import PUBLISHED_LIST
 from tests.letters.record_examples import DIGEST, SALT, SIGNATORIES, WORKS, make_letter_content
 from tests.letters.specimens import make_specimen_members
@@ -76,16 +78,74 @@ def test_450_words_and_12_signatories_take_two_pages_and_gain_at_most_40_words(s
     assert (len(TEXT.split()), len(pages)) == (450, 2)
     assert pages[1].strip().endswith(f"\nVerify FCA-2026-0001 at {record['verify_url']}")
     assert len(list_added_words(record, pages)) <= 40
+    assert len(read_pages(render(record | {"confidential": True}))) == 2
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("style", ["names", "logos"])
-def test_finished_pdf_gains_one_page_with_only_the_signatures(style):
+def test_finished_pdf_gains_one_page_with_the_subject_date_and_signatures(style):
     record = make_letter(style, pdf=UPLOAD)
     (page,) = extract_pdf_pages(render(record), "-raw")[2:]
     assert " ".join(list_added_words(record, [page])) == (
-        f"FCA-2026-0001 Signatories (12) Verify FCA-2026-0001 at {record['verify_url']}"
+        "FCA-2026-0001 Subject: Registered on: November Signatories (12)"
+        f" Verify FCA-2026-0001 at {record['verify_url']}"
     )
+    assert strip_whitespace(record["subject"]["en"]) in strip_whitespace(page)
+
+
+@pytest.mark.parametrize(("language", "more"), [("en", {}), ("ja", {"pdf": UPLOAD})])
+def test_verification_address_is_a_tagged_link(language, more):
+    record = make_letter(count=2, language=language, verify_url="https://fca.example/é/verify/A%2F1", **more)
+    with pikepdf.open(io.BytesIO(render(record))) as pdf:
+        (link,) = pdf.pages[-1].Annots
+        assert link.A.URI == "https://fca.example/%C3%A9/verify/A%2F1"
+        assert pikepdf.NumberTree(pdf.Root.StructTreeRoot.ParentTree)[link.StructParent].S == "/Link"
+
+
+@pytest.mark.parametrize("layout", [9, 10])
+def test_link_addresses_and_a_lone_ending_are_not_added_from_layout_10(layout):
+    data = render(
+        make_record("ja", "[調査](https://ports.example/s)", layout=layout, schedule=None, exhibits=[])
+    )
+    text = "".join(read_pages(data))
+    assert ("ports.example" in text) is ("以上" in text) is (layout == 9)
+    assert (text.index(RECORD["association"]["contact"]) < text.index("理事長")) is (layout == 9)
+    with pikepdf.open(io.BytesIO(data)) as pdf:
+        assert pdf.pages[0].Annots[0].A.URI == "https://ports.example/s"
+
+
+@pytest.mark.parametrize(
+    ("style", "more"), [("names", {}), ("logos", {"pdf": UPLOAD}), ("names", {"layout": 9})]
+)
+def test_confidential_edition_is_headed_and_marks_only_its_confidential_names(style, more):
+    record = make_letter(style, confidential=True, **more)
+    record["signatories"]["named"][0]["consent"] = "public"
+    text = "".join(read_pages(render(record)))
+    is_marked = record["layout"] >= 10
+    assert text.count("Confidentialedition") == (1 if "pdf" in more else 2) + is_marked
+    assert ("namesmarked*arenotpublic" in text) is is_marked
+    assert {
+        (member["consent"], strip_whitespace(member["names"]["en"] + "*") in text)
+        for member in record["signatories"]["named"]
+    } == {("public", False), ("addressee", is_marked)}
+
+
+@pytest.mark.parametrize(
+    ("layout", "recorded", "is_other_person", "signature"),
+    [
+        (10, False, False, "Ren Ito"),
+        (10, True, False, "Approval recorded by staff"),
+        (10, False, True, "Electronic corporate approval"),
+        (9, False, False, "Signed electronically"),
+    ],
+)
+def test_joint_issuer_has_a_typed_signature_only_if_that_person_signed(
+    layout, recorded, is_other_person, signature
+):
+    record = make_letter(count=1, layout=layout, pdf=UPLOAD)
+    signer = {"name": "Ren Ito", "title": {}, "date": "2026-11-19", "is_other_person": is_other_person}
+    record["signatories"]["named"][0].update(issuer=True, signer=signer, recorded=recorded)
+    assert strip_whitespace(f"{signature} Ren Ito") in read_pages(render(record))[-1]
 
 
 def test_japanese_text_keeps_its_note_on_the_order():
@@ -162,7 +222,9 @@ def test_only_a_recipient_edition_that_differs_is_marked(members, works, exhibit
     pages, public_pages = read_pages(render(*recipient)), read_pages(render(*public))
     assert {"Confidentialedition" in page or "非公開版" in page for page in pages} == {differ}
     assert (pages != public_pages) is differ
-    assert not re.findall(r"edition|addressee|\.public|この版|公開版|宛先", "".join(public_pages))
+    assert not re.findall(
+        r"edition|confidential|非公表|addressee|\.public|この版|公開版|宛先", "".join(public_pages)
+    )
 
 
 def test_certificate_has_the_evidence_that_the_letter_does_not_print():

@@ -58,7 +58,8 @@ def test_an_agent_for_service_follows_the_japanese_addressee():
         ("下記のとおり。\n\n## 事実\n\n本文。", "", "以上", "下記のとおり。記事実本文。以上"),
         ("序。\n\n## 事実\n\n本文。", "拝啓", "敬具", "拝啓序。事実本文。敬具"),
         ("下記のとおり。\n\n記\n\n## 事実\n\n本文。\n\n以上", "", "", "下記のとおり。記事実本文。以上"),
-        ("本文。", "", "", "本文。以上"),
+        ("本文。", "", "", "本文。"),
+        ("記\n\n本文。", "", "", "記本文。"),
     ],
 )
 def test_japanese_salutation_and_closing_are_in_their_conventional_positions(text, first, last, expected):
@@ -111,7 +112,7 @@ def test_the_prevailing_language_comes_first_and_each_text_is_signed():
     pages = read_pages({**RECORD, "prevails": "ja", "rehearsal": True, "countersignatures": [OFFICER]})
     english = next(number for number, page in enumerate(pages) if "Ourreference" in page)
     assert_in_order(pages[0], "2026年（令和8年）11月21日", "様", "理事長 森 葵", RECORD["subject"]["ja"])
-    assert_in_order(pages[english - 1], "日本語の正文が優先します。以上 賛同会員")
+    assert_in_order(pages[english - 1], "日本語の正文が優先します。 賛同会員")
     assert_in_order(pages[-1], f"Page {len(pages)} of", "the Japanese text prevails. Fictional Content")
     assert "件名" not in pages[0]
     assert "令和" not in pages[english]

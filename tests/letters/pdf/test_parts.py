@@ -134,13 +134,13 @@ def test_statement_has_a_title_but_no_address_block_or_edition_name(language):
         (
             "en",
             "Fictional Content Alliance Aoba Animation Co., Ltd. c/o",
-            "Aoba Animation Co., Ltd. Signed electronically Shota Kawahara Counsel",
+            "Aoba Animation Co., Ltd. Shota Kawahara Shota Kawahara Counsel",
             "Other signatories (2, including 1 not named here) 1 Ishikari Games, Inc.",
         ),
         (
             "ja",
             "架空コンテンツ連合会 理事長 森 葵 株式会社あおば動画 法務部長 川原 翔太 事務局",
-            "株式会社あおば動画 電磁的方法により署名 法務部長 川原 翔太",
+            "株式会社あおば動画 川原 翔太 法務部長 川原 翔太",
             "その他の賛同会員（2者、うち1者は名称非掲載） 1 石狩ゲームス株式会社",
         ),
     ],

@@ -1,6 +1,7 @@
 """A finished PDF is sealed unchanged, and verification proves both it and the appended pages."""
 
 import io
+import re
 import zlib
 from dataclasses import asdict
 from functools import cache, partial
@@ -8,6 +9,7 @@ from functools import cache, partial
 import pikepdf
 import pypdfium2
 import pytest
+from pyhanko.pdf_utils.generic import TextStringObject
 
 from portal.core.digest import digest_bytes
 from portal.drafting.text.document import Block, BlockKind, Document, FinishedPdf, Section
@@ -116,6 +118,23 @@ def test_sealed_letter_starts_with_the_approved_file_and_is_genuine():
     assert_in_order(pages[2], "FCA-2026-0001", "Signatories", projection["verify_url"])
     assert "Page" not in "".join(pages)
     assert "Extracted" not in "".join(pages)
+
+
+def test_redirected_verification_link_is_rejected():
+    data = seal(render(*project()))
+    address = project()[0]["verify_url"].encode()
+    original, forged = (url.hex().encode() for url in (address, address.replace(b"portal", b"forger")))
+    resealed = seal(re.sub(original, forged, render(*project()), flags=re.IGNORECASE))
+    writer, updated = library.MetadataPreservingWriter(io.BytesIO(data)), io.BytesIO()
+    link = writer.root["/Pages"]["/Kids"][2]["/Annots"][0]
+    link["/A"]["/URI"] = TextStringObject("https://forger.example/verify")
+    writer.update_container(link)
+    writer.write(updated)
+    assert [verify(file, *project()).genuine for file in (data, resealed, updated.getvalue())] == [
+        True,
+        False,
+        False,
+    ]
 
 
 def test_letter_compressed_by_another_zlib_is_genuine(monkeypatch):

@@ -160,15 +160,19 @@ def _build_japanese_head(letter: LayoutContext) -> DrawingBlock:
 
 
 def _list_sender_lines(letter: LayoutContext) -> Sequence[tuple[str, float, bool]]:
-    """Return (text, size, is_bold) for the association's address, name and representatives."""
+    """Return (text, size, is_bold) for the association's address, name and representatives.
+
+    From layout 10, its contact details come last instead of after the address.
+    """
     association = letter.record["association"]
     lines = [(str(line), 9.0, False) for line in _list_address_lines(letter, "ja")]
+    contact = [lines.pop()] if letter.layout >= 10 and association.get("contact") else []
     lines.append((str(letter.get_localized(association["names"], "ja")), 12.0, True))
     for officer in (letter.record.get("countersignatures") or ())[:MAX_REPRESENTATIVES]:
         title, name = (letter.get_localized(officer.get(key), "ja") or "" for key in ("title", "names"))
         parts = (title, format_person_name(letter, name, "ja"))
         lines.append(("\u3000".join(filter(None, parts)), SIZE, False))
-    return lines
+    return lines + contact
 
 
 def _build_japanese_sender(letter: LayoutContext) -> DrawingBlock:

@@ -9,6 +9,9 @@ from portal.letters.pdf.labels import label
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, PageDecorator, truncate_line
 from portal.letters.pdf.v5.conventions import format_date
 from portal.letters.pdf.v5.letter_text import LetterText
+from portal.letters.pdf.v5.signatory_labels import format_label
+from portal.letters.pdf.v5.signatory_rows import is_marked_confidential
+from portal.letters.record.supporters import list_all_named
 from portal.lib.pdf.canvas import GREY, HAIRLINE_GREY, PdfCanvas, get_sans_family, get_serif_family
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak, PlacedBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
@@ -49,6 +52,21 @@ class RunningHeads(PageDecorator):
             self._pages.append((boundaries[0] if is_first else language, is_first))
             language = boundaries[-1] if boundaries else language
 
+    def _describe_edition(self, language: str) -> str:
+        """Return the edition's name, with the meaning of the asterisk if any signatory has one."""
+        letter = self._letter
+        name = letter.get_edition_name([language])
+        if any(is_marked_confidential(letter, signatory) for signatory in list_all_named(letter.record)):
+            return format_label("bracketed", language, text=name, note=format_label("confidential", language))
+        return name
+
+    def _draw_edition_heading(self, sheet: PdfCanvas, edition: str, language: str) -> None:
+        """From layout 10, name the edition in the top margin, where it moves no text."""
+        letter, bold = self._letter, get_serif_family(language, bold=True)
+        if edition and letter.layout >= 10:
+            with sheet.marked(sheet.tags.root.add("P", language="ja" if language == "ja" else "en")):
+                sheet.draw_text(letter.frame.left, letter.size[1] - 50, edition, 10, style=bold)
+
     def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
         letter, frame, (_, height) = self._letter, self._letter.frame, self._letter.size
         text_language, is_first = self._pages[page - 1]
@@ -57,6 +75,8 @@ class RunningHeads(PageDecorator):
         style, is_labelled = get_sans_family(language), letter.shows_labels(language)
         if letter.watermarks:
             self._stamp(sheet)
+        edition = self._describe_edition(language) if text_language else letter.edition
+        self._draw_edition_heading(sheet, edition if is_first else "", language)
 
         def write(y: float, left: str, right: str) -> None:
             if left:
@@ -82,7 +102,6 @@ class RunningHeads(PageDecorator):
                 bold = get_serif_family(language, bold=True)
                 line, *rest = wrap_to_width(legend, bold, _FONT_SIZE, WIDTH - _FONT_SIZE)
                 sheet.draw_text(frame.left, height - 70, f"{line}…" if rest else line, _FONT_SIZE, style=bold)
-            edition = letter.get_edition_name([language]) if text_language else letter.edition
             number = label("page", language, page=page, pages=pages) if is_labelled else f"{page} / {pages}"
             if follows_upload or (letter.layout >= 9 and pages == 1):
                 # An upload may print its own total, so only the annexes after it are numbered.

@@ -44,6 +44,7 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "en": "{counted}; listed after the {language} text",
         "ja": "{counted}。{language}の文面の後に掲載",
     },
+    "confidential": {"en": "names marked * are not public", "ja": "*印の名称は非公表"},
     "continued": {"en": "continued", "ja": "続き"},
     "placeholder": {
         "en": "[The members that sign will be listed here.]",

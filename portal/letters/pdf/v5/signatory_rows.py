@@ -18,6 +18,7 @@ from portal.letters.pdf.page_template import (
 )
 from portal.letters.pdf.v5.conventions import format_date, format_person_name
 from portal.letters.pdf.v5.signatory_labels import format_label
+from portal.letters.record.schema import Consent
 from portal.lib.pdf.canvas import BLACK, GREY, HAIRLINE_GREY, Colour, PdfCanvas, get_serif_family
 from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock
@@ -192,6 +193,15 @@ def get_signer_name(signer: Mapping[str, Any], language: str) -> str:
     return str(signer["name"] if language == "ja" else signer.get("latin_name") or signer["name"])
 
 
+def is_marked_confidential(letter: LayoutContext, signatory: Signatory) -> bool:
+    """Return True, from layout 10, for a name that only the confidential edition prints."""
+    return (
+        letter.layout >= 10
+        and "confidential" in letter.record
+        and signatory.get("consent") == Consent.addressee
+    )
+
+
 def _build_cell(
     letter: LayoutContext, signatory: Signatory, language: str, style: str, width: float
 ) -> _Cell:
@@ -204,6 +214,8 @@ def _build_cell(
         return [_Line(line, tag, size, bold, colour) for line in lines]
 
     mark = " *" if letter.layout < 9 and signatory.get("recorded") else ""
+    if is_marked_confidential(letter, signatory):
+        mark = "*"
     caption = add_location(letter, signatory, name, language) + mark
     size = _FONT_SIZES[style]
     lines, wordmark = wrap(caption, name_language, size, bold=style == "signers"), []

@@ -123,9 +123,14 @@ def _repeats_sender(letter: LayoutContext, officers: Sequence[Officer]) -> bool:
 
 
 def _describe_issuer(letter: LayoutContext, language: str, member: Mapping[str, Any]) -> Officer:
-    """Return a joint issuer's signer in the form of a countersignature, with a ``date`` instead of a time."""
+    """Return a joint issuer's signer in the form of a countersignature, with a ``date`` instead of a time.
+
+    From layout 10, a person who signed online has a typed signature, as an officer does by default.
+    """
     signer = member.get("signer")
     person = {**signer, "names": {language: get_signer_name(signer, language)}} if signer else {}
+    if letter.layout >= 10 and signer and not (member.get("recorded") or signer.get("is_other_person")):
+        person["typed"] = format_person_name(letter, person["names"][language], language)
     name = add_location(letter, member, get_letter_names(member, language)[0][0], language)
     return {**person, "organisation": name, "recorded": member.get("recorded")}
 

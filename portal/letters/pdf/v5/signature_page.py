@@ -30,19 +30,22 @@ _LABELS: Final = {
 def layout_signature_page_head(letter: LayoutContext) -> Iterator[FlowBlock]:
     """Yield the heading, subject, reference and date. The uploaded pages have their own number and date.
 
-    From layout 9, only a copy for internal approval has them.
+    From layout 9, only a copy for internal approval has them all. Layout 10 restores the subject and date.
     """
     language, pages = letter.label_languages[0], letter.uploaded_pages
     labels = {key: texts[language] for key, texts in _LABELS.items()}
-    if letter.layout >= 9 and not letter.is_for_approval:
+    is_brief = letter.layout >= 9 and not letter.is_for_approval
+    if is_brief:
         # This clears the running reference, and gives the lists' bookmarks a parent.
         yield DrawingBlock(18.0, lambda canvas, _x, top: canvas.bookmark(labels["title"], top))
-        return
-    yield build_heading(labels["title"], language, bookmark=labels["title"], after=12)
+        if letter.layout < 10:
+            return
+    else:
+        yield build_heading(labels["title"], language, bookmark=labels["title"], after=12)
     for key, value, value_language in (
         ("subject", letter.record["subject"][letter.main_language], letter.main_language),
         ("revision", str(letter.record["revision"]["number"]) if letter.is_for_approval else "", language),
-        ("reference", letter.reference, language),
+        ("reference", "" if is_brief else letter.reference, language),
         ("date", "" if letter.draft else format_date(letter, letter.day, language), language),
     ):
         if value:
@@ -50,5 +53,6 @@ def layout_signature_page_head(letter: LayoutContext) -> Iterator[FlowBlock]:
     yield DrawingBlock(
         0.0, lambda canvas, x, top: canvas.rule(x, top, x + WIDTH, colour=HAIRLINE_GREY), before=8, after=14
     )
-    scope = labels["scope_one" if pages == 1 else "scope"]
-    yield build_paragraph(scope.format(document=letter.noun, pages=pages), language, after=14)
+    if not is_brief:
+        scope = labels["scope_one" if pages == 1 else "scope"]
+        yield build_paragraph(scope.format(document=letter.noun, pages=pages), language, after=14)

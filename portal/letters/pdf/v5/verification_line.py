@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from string import punctuation
+from typing import Any, Final
+from urllib.parse import quote
 
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_paragraph
 from portal.letters.pdf.v5.verification_page import describe_draft
-from portal.lib.pdf.canvas import GREY, PdfCanvas
+from portal.lib.pdf.canvas import GREY, PdfCanvas, get_serif_family
 from portal.lib.pdf.interpreters import sum_lengths
 from portal.lib.pdf.pagination import FlowBlock, TextBlock
+from portal.lib.pdf.rich_text import RichTextBlock, TextSpan
 
 _LINE: Final = {"en": "Verify {reference} at {url}", "ja": "本書（{reference}）の真正性の確認：{url}"}
 _GAP: Final = 10.0
@@ -27,7 +30,12 @@ def add_verification_line(
         else _LINE[language].format(reference=letter.reference, url=letter.record["verify_url"])
     )
     *earlier, last = blocks
-    line = build_paragraph(text, language, size=8, colour=GREY, justify=False)
+    options: dict[str, Any] = {}
+    if letter.layout >= 10 and not letter.draft:
+        url, style = letter.record["verify_url"], get_serif_family(language)
+        link = TextSpan(url, style, link=quote(url, safe=punctuation))
+        options = {"of": RichTextBlock, "pieces": [TextSpan(text.removesuffix(url), style), link]}
+    line = build_paragraph(text, language, size=8, colour=GREY, justify=False, **options)
     return [*earlier, _BlockWithLine(last, line, before=last.before)]
 
 
