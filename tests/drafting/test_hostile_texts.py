@@ -4,12 +4,14 @@
 texts are saved, so that no input is lost, but are reported with their locations and block publishing.
 """
 
+import io
 from collections.abc import Callable, Mapping
 from io import BytesIO
 from itertools import takewhile
 from types import SimpleNamespace
 from zipfile import ZipFile
 
+import pikepdf
 import pytest
 from flask import Flask
 from lxml import etree
@@ -119,11 +121,14 @@ def read_html_text(app: Flask, scenario: SignoffScenario, document: Document) ->
 
 
 def read_pdf_text(app: Flask, scenario: SignoffScenario, document: Document) -> str:
-    """Return the PDF's text, after checking that the file has no scripts or actions."""
+    """Return the PDF's text, after checking that the file has no scripts and only its own link."""
     record, schedule = make_sample_letter()
     record |= {"sections": document.as_json()["sections"]}
     pdf = render_letter_pdf(record, schedule)
-    assert not any(key in pdf for key in (b"/JavaScript", b"/JS", b"/URI", b"/Launch", b"/OpenAction"))
+    assert not any(key in pdf for key in (b"/JavaScript", b"/JS", b"/Launch", b"/OpenAction"))
+    with pikepdf.open(io.BytesIO(pdf)) as file:
+        links = {str(link.A.URI) for sheet in file.pages for link in sheet.get("/Annots", ())}
+    assert links == {record["verify_url"]}
     return "\n".join(
         strip_headers_and_footers(page_text.partition("\n")[2])
         for page_text in extract_pdf_pages(pdf, "-raw")
