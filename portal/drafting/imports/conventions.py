@@ -79,7 +79,8 @@ TITLE: Final = _compile(
     r"|(?:letter|comments|submission|petition) (?:of|to|on|from|regarding)\b"
     r"|.*\b(?:coalition|sign-on|industry) letter$"
     r"|.*(?:について|の件|お願い|に(?:関|対)する.+|[要申警通意請声公陳提]\w{1,2}[書状明]|要望|要請|声明文?"
-    r"|提言|宣言|意見"
+    r"|提言|宣言|意見|決議|見解|談話|アピール"
+    r"|(?:抗議|要[請望求]|決議|宣言|質問|嘆願|照会|回答|催告|依頼)[文書状]"
     r"|申し?入れ)[」』】]? ?(?:\(.{1,12}\))?$|[【「]?(?:共同|緊急)声明|[-~〜―─].+[-~〜―─]$"
     r"|.*を.{0,20}[ぁ-ん]!?$"
 )
@@ -200,6 +201,7 @@ CONTACT: Final = _compile(
 _NAME_SERIES: Final = re.compile(
     r"(?:[^、;。]{2,80}(?<![はがをにでてしりも])[、;]){2,}[^、;。]{2,80}(?<![すとるい])"
 )
+_MIN_SENTENCE_WORDS: Final = 7
 _SPACED: Final = re.compile(r"(?:[ぁ-鿿]\s+)+[ぁ-鿿]")
 
 
@@ -254,5 +256,10 @@ def is_sentence(line: str) -> bool:
     """Return True if *line* is running text, and not a title, a name or part of an address."""
     has_full_stop = line.rstrip("\"'”’)").endswith((".", "?", "!", ":", ";"))
     is_japanese = re.search("。|[ぁ-ん]、.{20}|(?:ます|こと)$", line) is not None
+    # Writers omit the full stop after an email address or a URL.
+    if count_lowercase_words(line) >= _MIN_SENTENCE_WORDS and re.search(
+        r"@|://|www\.", line.rsplit(maxsplit=1)[-1]
+    ):
+        return True
     is_text = is_japanese or len(line) > 300 or (has_full_stop and count_lowercase_words(line) > 0)
     return is_text and len(split_names(line)) == 1

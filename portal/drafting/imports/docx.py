@@ -36,7 +36,7 @@ from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.tab_columns import separate_columns
 from portal.drafting.text.blocks import HEAD_KINDS, Heading
-from portal.drafting.text.document import LANGUAGE, MAX_IMAGES, Block, BlockKind, BodyImage
+from portal.drafting.text.document import LANGUAGE, MAX_IMAGES, MAX_LINE, Block, BlockKind, BodyImage
 from portal.drafting.text.inline import (
     Run,
     escape_inline,
@@ -176,7 +176,8 @@ def _add_paragraph(body: Body, runs: Sequence[Run], mark: ParagraphMark) -> None
     if not (write_inline(runs) or mark.format.block.is_cell):
         return
     labelled = [Run(f"{mark.format.label} "), *runs]
-    if mark.format.heading is None:
+    # A paragraph that is typed below a heading can inherit its outline level, but not its appearance.
+    if mark.format.heading is None or sum(len(run.text) for run in runs) > MAX_LINE:
         body.entries.append(replace(mark.format.block, text=write_inline(labelled)))
     else:
         body.add_heading(labelled, mark.format.heading)

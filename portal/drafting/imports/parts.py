@@ -67,6 +67,9 @@ PART_LABELS: Final[Mapping[Part, LazyMessage]] = {
 }
 
 _DOCKET_NUMBER: Final = re.compile(r"[A-Z]{2}[-–]\d")
+_JAPANESE_PERSON: Final = re.compile(
+    r"(?P<office>\S+(?:長|[知理幹]事|世話人) )?[一-鿿々]{1,3} [ぁ-鿿々]{1,3}"
+)
 _HEAD_PATTERNS: Final = (
     (conventions.SUBJECT_LABEL, Part.subject),
     (conventions.DATE, Part.date),
@@ -378,6 +381,8 @@ def _continues_head(passage: Passage, above: Passage) -> bool:
     """Return True for a sender or a further line of an address, where no salutation ends the head."""
     patterns = (conventions.SENDER, conventions.CONTACT, conventions.ADDRESSED)
     is_name = passage.block == above.block or any(passage.has(pattern) for pattern in patterns)
+    if person := _JAPANESE_PERSON.fullmatch(passage.line):
+        is_name = is_name or bool(person["office"]) or above.has(conventions.SENDER)
     return is_name and passage.kind not in {None, BlockKind.image} and not passage.is_phrase
 
 

@@ -229,3 +229,9 @@ def test_strict_open_xml_is_read():
         for name in ("word/document.xml", "word/footnotes.xml", "word/_rels/document.xml.rels", "_rels/.rels")
     }
     assert import_file(repack_docx(EXPORT, parts), "a.docx") == import_file(EXPORT, "a.docx")
+
+
+def test_long_paragraph_with_an_outline_level_is_not_made_bold():
+    text = " ".join(["We object to the fees."] * 30)
+    source, _ = import_body(f'<w:p><w:pPr><w:outlineLvl w:val="0"/></w:pPr>{run(text)}</w:p>')
+    assert source.strip() == text

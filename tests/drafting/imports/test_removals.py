@@ -85,3 +85,19 @@ def test_name_is_not_kept_as_a_closing(name):
 def test_plain_line_below_the_salutation_is_the_subject_if_there_is_no_other(line, head, part):
     blocks = import_text(f"{head}Dear Sirs,\n\n{line}\n\nWe object to it.").assignments
     assert [(block.text, block.part) for block in blocks if block.is_doubtful] == [(line, part)]
+
+
+@pytest.mark.parametrize(
+    ("source", "body"),
+    [
+        ("要望書|畑 次郎 様|架空麦作協会会長|森 はな|*", "関税に反対します。"),
+        ("要望書|畑 次郎 様|麦野町長 森 はな|*", "関税に反対します。"),
+        (
+            "Re: Grain|*|Owen Hale|Chair",
+            "If we can help you further, please write to us at owen@grain.example",
+        ),
+    ],
+)
+def test_sender_is_not_left_in_a_body_without_salutation_or_closing(source, body):
+    blocks = import_text(source.replace("*", body).replace("|", "\n\n")).assignments
+    assert [block.text for block in blocks if block.part == "body"] == [body]

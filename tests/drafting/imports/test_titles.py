@@ -51,3 +51,8 @@ def test_name_is_not_offered_as_the_subject(source):
 def test_offered_title_can_be_relabelled():
     parts = [Part.letterhead, Part.date, Part.salutation, Part.body]
     assert read(f"Keeping Food Cold Since 1950|{DATE}|{TEXT}", parts=parts)[0] == ""
+
+
+@pytest.mark.parametrize("title", ["抗議文", "質問状", "総会決議"])
+def test_japanese_document_type_is_the_subject(title):
+    assert read(f"青木一郎様|{title}|{TEXT_JA}")[0] == title
