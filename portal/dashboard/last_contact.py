@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import dropwhile
 from typing import Any, Final
 
 from sqlalchemy.orm import Session
@@ -14,6 +15,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
 from portal.drafting.discussion.policy import query_contributions
+from portal.drafting.follow_ups import list_supplement_ids
 from portal.members import service as members
 from portal.members.contacts import query_invitees
 from portal.notifications import outbox
@@ -173,16 +175,26 @@ def _get_latest_messages(
     )
 
 
+def _list_request_letter_ids(session: Session, board: CampaignBoard) -> list[str]:
+    """Return the board's letter last, after any later supplements, which take over unanswered requests."""
+    if not (letter := board.letter):
+        return []
+    if not (letter.supplements and board.issue):
+        return [letter.id]
+    ids = list_supplement_ids(session, board.campaign.id, letter.supplements.reference)
+    return list(dropwhile(lambda other: other != letter.id, ids))[::-1] or [letter.id]
+
+
 def _get_signers(
     session: Session, board: CampaignBoard, member_ids: tuple[str, ...], seats: _SeatsByMember
 ) -> Mapping[str, tuple[Signer, ...]]:
     """Return `LastContact.signers` by member id."""
-    requests = query_signers(session, board.letter.id, member_ids) if board.letter else ()
     signers = {
         row.member_id: [
             _to_signer(row, has_link=True, is_locked=row.is_locked, details=list_status_details(row))
         ]
-        for row in requests
+        for letter_id in _list_request_letter_ids(session, board)
+        for row in query_signers(session, letter_id, member_ids)
     }
     users = {
         member_id: choose_signing_users(people)

@@ -219,8 +219,9 @@ def test_unanswered_company_keeps_its_link_for_the_next_supplement(issued):
     assert "Companies that have not answered can still sign" in page
     visitor, signer = issued.app.test_client(), client_with(issued.app, start_code_session(token))
     tabs = [issued.open_link(token, client) for client in (visitor, signer)]
-    countersign_and_add(issued)
+    supplement = countersign_and_add(issued)
 
+    assert SILENT in client_of(issued.app, issued.scenario.staff).get(f"/rounds/{supplement.round_id}").text
     assert list_roll(issued) == ["Company 2, Inc."]
     assert list_recipients("signoffs/request") == before
     page = issued.open_link(token, signer)
