@@ -298,8 +298,8 @@ def add_notice(session: Session, act: Actor, *, issue_id: str, kind: str, text: 
         if not (withdrawn := list_unrecorded_withdrawals(session, view)):
             raise Conflict(
                 msg(
-                    "There are no withdrawals to record. Only a company that signed can withdraw its "
-                    "signature."
+                    "There are no withdrawals to record. The company’s signer must first withdraw its "
+                    "signature, through their link or by signing in."
                 )
             )
         _append_notice(session, act, row, NoticeKind.withdrawal, texts, withdrawn)
