@@ -7,7 +7,14 @@ from typing import Any
 
 import click
 
-from portal.cli.base import exit_on_error, get_command_actor, group, print_message, require_database
+from portal.cli.base import (
+    exit_on_error,
+    get_command_actor,
+    get_settings,
+    group,
+    print_message,
+    require_database,
+)
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg, msg_plural
 
@@ -30,6 +37,30 @@ def sessions_end(email: str) -> None:
 @group.group("person")
 def person() -> None:
     """Manage user accounts."""
+
+
+@person.command("invite-admin")
+@click.argument("email")
+@click.option("--name", default="", help="the new administrator's name")
+def _invite_admin(email: str, name: str) -> None:
+    """Invite EMAIL as an administrator, and print the link.
+
+    Use it if the only administrator has left. It is logged, and the existing administrators are emailed.
+    """
+    from portal import db
+    from portal.members.invitations.service import INVITATION_LIFETIME, invite_administrator
+
+    require_database()
+    with exit_on_error():
+        token = db.run(invite_administrator, get_command_actor(), email=email, name=name)
+    print_message(
+        msg(
+            "Give this link only to %(email)s. It is valid for %(days)s days: %(url)s",
+            email=email,
+            days=INVITATION_LIFETIME.days,
+            url=f"{get_settings().base_url}/invitation/{token}",
+        )
+    )
 
 
 @person.command("disable")

@@ -59,7 +59,12 @@ def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
     get_account(session, act, person_id=person_id)
     administrators = lock_administrators(session)  # There are none before setup, on the command line.
     if administrators and all(person.disabled or person.id == person_id for person in administrators):
-        raise Conflict(msg("At least one administrator is required. Add another administrator first."))
+        raise Conflict(
+            msg(
+                "At least one administrator is required. Invite a successor with "
+                "`rensho person invite-admin EMAIL`, and try again once they have accepted."
+            )
+        )
     identity.disable_account(session, act, person_id=person_id)
 
 

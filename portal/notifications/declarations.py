@@ -38,6 +38,7 @@ class _Email:
 
 EMAILS: Final[Mapping[str, _Email]] = {
     "invitation": _Email(msg("Invitation"), has_secret=True),
+    "members/administrator_invited": _Email(msg("New administrator invited"), needs_account=True),
     "members/authority": _Email(msg("Signing authority"), needs_account=True),
     "members/name_proposed": _Email(msg("Company name correction"), needs_account=True),
     "invitation_reminder": _Email(msg("Invitation reminder"), has_secret=True),

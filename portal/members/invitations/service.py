@@ -30,7 +30,6 @@ from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LANGUAGES, SOURCE_LANGUAGE, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import transition
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members.dto import InvitationView
@@ -40,12 +39,10 @@ from portal.members.invitations.dto import (
 )
 from portal.members.invitations.revocation import (
     can_join_without_account,
-    describe_invitation,
     message_key,
     revoke_locked_invitation,
 )
 from portal.members.models import (
-    INVITATION_MOVES,
     OFFERS_SEAT,
     Association,
     Invitation,
@@ -55,9 +52,11 @@ from portal.members.models import (
 )
 from portal.members.registry.service import edit_member, load_member, member_names
 from portal.members.registry.validation import MemberRow
+from portal.members.seats.safeguards import lock_administrators
 from portal.members.seats.service import (
     check_roles,
     get_authority_error,
+    list_active_seats,
     require_administrator,
     require_seat_permission,
 )
@@ -391,31 +390,43 @@ def has_pending_invitations(session: Session) -> bool:
     return session.scalar(pending.limit(1)) is not None
 
 
-# --- First administrator ---
+# --- Invitations from the command line ---
 
 
 def create_first_administrator(session: Session, act: Actor, *, email: str, name: str) -> str:
     """Invite the first administrator and return the link's token for the command line to print.
 
-    Allowed only from the command line, while there is no administrator. The link is printed instead of
-    emailed, because nobody could handle replies yet.
+    Allowed only from the command line, while there is no administrator.
     """
-    require_permission(act, Permission.association_edit)
-    if Role.system not in act.roles:
-        raise NotFound
-    seats = session.scalars(sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)))
-    if any(Role.administrator.value in seat.roles for seat in seats):
-        raise Conflict(msg("An administrator already exists. Ask them to invite other staff."))
-    if problem := get_email_error(email):
-        raise ValidationError([FieldError("email", problem)])
-    pending = sa.select(Invitation).where(
-        Invitation.member_id.is_(None),
-        Invitation.email_key == address_key(email),
-        Invitation.state == InvitationState.pending,
+    _require_operator(act)
+    if lock_administrators(session):
+        raise Conflict(
+            msg("An administrator already exists. To invite another, run `rensho person invite-admin EMAIL`.")
+        )
+    return invite_administrator(session, act, email=email, name=name)
+
+
+def invite_administrator(session: Session, act: Actor, *, email: str, name: str) -> str:
+    """Invite an administrator, notify the existing ones, and return the link's token.
+
+    Allowed only from the command line, which prints the link because email may not work. It replaces the
+    address's pending staff invitations. Raises `Conflict` if the account is disabled or already has the role.
+    """
+    _require_operator(act)
+    if problems := _get_invitee_errors(email, name):
+        raise ValidationError(problems)
+    administrators = list_active_seats(session, None, Role.administrator)
+    person = identity.find_person(session, email)
+    if person and person.disabled:
+        raise Conflict(msg("This account is disabled. Run `rensho person enable` first."))
+    if person and any(seat.person_id == person.id for seat in administrators):
+        raise Conflict(msg("%(email)s is already an administrator.", email=email))
+    pending = sa.select(Invitation).filter_by(
+        member_id=None, email_key=address_key(email), state=InvitationState.pending
     )
-    for old in session.scalars(pending):
-        old.state = transition(INVITATION_MOVES, old.state, InvitationState.revoked, describe_invitation(old))
-    _, token = insert_invitation(
+    for old in session.scalars(pending.with_for_update()).all():
+        revoke_locked_invitation(session, act, old)
+    row, token = insert_invitation(
         session,
         act,
         email=email,
@@ -427,4 +438,21 @@ def create_first_administrator(session: Session, act: Actor, *, email: str, name
         authority="",
         by_staff=True,
     )
+    row.remind = False  # A reminder would replace the printed link.
+    for seat in administrators:
+        outbox.enqueue_message(
+            session,
+            act,
+            key=f"administrator_invited:{row.id}:{seat.id}",
+            to=seat.email,
+            language=seat.language,
+            template="members/administrator_invited",
+            context={"reader": seat.person_name, "email": row.email},
+        )
     return token
+
+
+def _require_operator(act: Actor) -> None:
+    require_permission(act, Permission.association_edit)
+    if Role.system not in act.roles:
+        raise NotFound
