@@ -358,6 +358,7 @@ class Topology:
             "letters.association.example": "localhost",
             "/etc/rensho/tls.pem": str(certificate),
             "/etc/rensho/tls.key": str(key),
+            "/var/log/nginx/error.log": "stderr",
         }.items():
             assert old in text, old
             text = text.replace(old, new)

@@ -15,6 +15,7 @@ _PROVIDER_RATES: Final = {"smtp.office365.com": 30}
 """The documented limits of providers in emails per minute, used unless a rate is set."""
 _PROVIDER_DAILY_LIMITS: Final = {"smtp.office365.com": 10_000, "smtp.gmail.com": 2_000}
 """The documented limits of paid accounts in emails per 24 hours, used unless a limit is set."""
+_PERSONAL_GMAIL_DAILY_LIMIT: Final = 500
 _HOST_AND_PORT: Final = re.compile(
     r"(?P<host>[\w-]{1,63}(\.[\w-]{1,63})*\.?|\[[0-9A-Fa-f:]+\])(:(?P<port>[0-9]{1,5}))?"
 )
@@ -70,11 +71,20 @@ def read_mail_settings(env: Mapping[str, str]) -> dict[str, Any]:
         "mail_from": sender,
         "mail_password": password,
         "mail_rate": _read_limit(env, "RENSHO_MAIL_RATE", _PROVIDER_RATES.get(host, 0)),
-        "mail_daily_limit": _read_limit(env, "RENSHO_MAIL_DAILY_LIMIT", _PROVIDER_DAILY_LIMITS.get(host, 0)),
+        "mail_daily_limit": _read_limit(
+            env, "RENSHO_MAIL_DAILY_LIMIT", _get_daily_limit(host, user or sender)
+        ),
         "mail_insecure": insecure,
         "mail_imap": imap,
         **oauth,
     }
+
+
+def _get_daily_limit(host: str, account: str) -> int:
+    domain = split_sender(account)[1].lower().partition("@")[2]
+    if host == "smtp.gmail.com" and domain in {"", "gmail.com", "googlemail.com"}:
+        return _PERSONAL_GMAIL_DAILY_LIMIT
+    return _PROVIDER_DAILY_LIMITS.get(host, 0)
 
 
 def _read_limit(env: Mapping[str, str], name: str, default: int) -> int:

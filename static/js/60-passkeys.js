@@ -44,7 +44,9 @@ async function options(place) {
 function give(place, found) {
   place.querySelector("input").value = sendable(found);
   const buttons = place.closest("form").querySelectorAll("button[type=submit]");
-  if (buttons.length < 2) place.closest("form").requestSubmit(buttons[0]);
+  // Safari 15 has no requestSubmit().
+  if (buttons.length === 0) place.closest("form").submit();
+  else if (buttons.length === 1) buttons[0].click();
   else place.querySelector("[role=status]").textContent = place.dataset.done;
 }
 

@@ -294,3 +294,9 @@ def test_microsoft_365_gets_its_documented_rate_by_default():
 def test_google_gets_its_daily_limit_and_the_user_name_as_the_default_sender():
     settings = read_mail_settings({"RENSHO_MAIL": "smtp://office%40alliance.example@smtp.gmail.com"})
     assert (settings["mail_daily_limit"], settings["mail_from"]) == (2_000, "office@alliance.example")
+
+
+def test_personal_gmail_account_gets_a_lower_daily_limit():
+    env = {"RENSHO_MAIL": "smtp://x%40GMail.com@smtp.gmail.com"}
+    assert read_mail_settings(env)["mail_daily_limit"] == 500
+    assert read_mail_settings({**env, "RENSHO_MAIL_DAILY_LIMIT": "90"})["mail_daily_limit"] == 90
