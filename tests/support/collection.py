@@ -8,7 +8,7 @@ import pytest
 from _pytest.assertion import rewrite
 from hypothesis.internal.conjecture import providers
 
-from tests.support.tiers import SOAK
+from tests.support.tiers import SOAK, is_module_left_out
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -30,6 +30,7 @@ def pytest_collection(session: pytest.Session) -> None:
     worker = getattr(config, "workerinput", None)
     if worker and config.args_source is pytest.Config.ArgsSource.TESTPATHS:
         paths = sorted(config.rootpath.glob("tests/**/test_*.py"))
+        paths = [path for path in paths if not is_module_left_out(path, config)]
         for path in paths[int(worker["workerid"].removeprefix("gw")) :: worker["workercount"]]:
             with suppress(OSError, SyntaxError, Warning):  # Pytest reports these when it imports the file.
                 _cache_rewritten_module(path, config)

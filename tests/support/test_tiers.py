@@ -41,7 +41,7 @@ def run(pytester, monkeypatch):
     pytester.mkdir("lists")
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     pytester.makeini(
-        "[pytest]\nmarkers =\n integration\n postgres\n shared\n soak\n both_databases\n postgres_repeat"
+        "[pytest]\nmarkers =\n variation\n integration\n postgres\n shared\n soak\n both_databases\n postgres_repeat"
     )
     pytester.makepyfile(test_it=TESTS)
     return lambda *arguments: pytester.runpytest_inprocess(*arguments, plugins=[tiers])
@@ -111,3 +111,11 @@ def test_missing_data_is_reported_under_xdist(run, pytester, monkeypatch):
 def test_skipping_a_whole_file_is_an_error(run, pytester):
     pytester.makepyfile(test_it="import pytest\npytest.skip('all of it', allow_module_level=True)")
     run().assert_outcomes(errors=1)
+
+
+def test_variation_runs_in_the_integration_tier_without_other_programs(run, pytester):
+    pytester.makepyfile(
+        test_it=TESTS.partition("def test_plain_skip")[0] + "pytestmark = pytest.mark.variation"
+    )
+    run("-m", "not integration").assert_outcomes(deselected=0)
+    run("-m", "integration").assert_outcomes(passed=1)

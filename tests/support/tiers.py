@@ -1,6 +1,7 @@
 """A pytest plugin that sorts tests into three tiers (docs/testing.md).
 
 - Unmarked tests need only Python. They run with nothing else on ``PATH``, and skipping one is a failure.
+- ``variation`` tests follow the same rules, but run in the integration tier to keep ``make test`` short.
 - ``integration`` tests are slow or need other programs. They skip if one is missing, unless
   ``RENSHO_NO_SKIP=yes``.
 - ``soak`` tests are collected only with ``RENSHO_SOAK=yes``, which also gives sampled tests their full size,
@@ -14,6 +15,7 @@ or with ``--all-on-postgres``.
 """
 
 import os
+import re
 import sys
 from collections.abc import Generator
 from pathlib import Path
@@ -29,6 +31,10 @@ PATIENCE = 240
 """Seconds to wait for something that must happen. Only a failing test waits this long."""
 _NOT_RUN = pytest.StashKey[dict[str, str]]()
 """The missing data set of each test function that was deselected for lack of it."""
+_NEEDS_ONLY_PYTHON = pytest.StashKey[bool]()
+_SLOW_MODULE = re.compile(
+    rb"^pytestmark = \[?pytest\.mark\.(variation|integration|browser|postgres)\b", re.MULTILINE
+)
 
 INTEGRATION_MARKERS = {"integration", "browser", "postgres", "shared"}
 DATABASES = ["sqlite", pytest.param("postgres", marks=[pytest.mark.postgres, pytest.mark.postgres_repeat])]
@@ -41,7 +47,7 @@ def sample_size(full: int) -> int:
 
 
 def needs_only_python(item: pytest.Item) -> bool:
-    return not any(marker.name in {*INTEGRATION_MARKERS, "soak"} for marker in item.iter_markers())
+    return item.stash[_NEEDS_ONLY_PYTHON]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -59,6 +65,16 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(optionalhook=True)
 def pytest_testnodedown(node) -> None:
     node.config.stash[_NOT_RUN].update(getattr(node, "workeroutput", {}).get("not_run", {}))
+
+
+def is_module_left_out(path: Path, config: pytest.Config) -> bool:
+    """Return True if this is ``make test``, and the whole test module is in the integration tier."""
+    is_fast_tier = config.getoption("markexpr") == "not integration"
+    return is_fast_tier and path.match("test_*.py") and bool(_SLOW_MODULE.search(path.read_bytes()))
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    return is_module_left_out(collection_path, config) or None
 
 
 def _is_deselected(markers: set[str], config: pytest.Config) -> bool:
@@ -87,7 +103,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     selected, deselected = [], []
     for item in items:
         markers = {marker.name for marker in item.iter_markers()}
-        if markers & INTEGRATION_MARKERS or "postgres_cluster" in getattr(item, "fixturenames", ()):
+        needs_more = markers & INTEGRATION_MARKERS or "postgres_cluster" in getattr(item, "fixturenames", ())
+        item.stash[_NEEDS_ONLY_PYTHON] = not needs_more and "soak" not in markers
+        if needs_more or "variation" in markers:
             item.add_marker(pytest.mark.integration)
         if "browser" in markers and programs.chromium() is None:
             item.add_marker(pytest.mark.skip(reason=programs.CHROMIUM.missing))
